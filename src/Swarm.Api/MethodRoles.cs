@@ -6,7 +6,7 @@ namespace Swarm.Api;
 /// <summary>Defines which callers may call each gRPC method, by the role in their certificate.</summary>
 /// <remarks>
 /// SwarmKit defines this with options in the proto files. Here it is a table for the authorisation. A test checks that it contains all
-/// methods.
+/// of the orchestrator's methods. Manager features, such as jobs, declare their own roles.
 /// </remarks>
 public static class MethodRoles
 {
@@ -105,11 +105,7 @@ public static class MethodRoles
         Add(table, Readers, "/docker.swarmkit.v1.Watch/", "Watch");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
         Add(table, Writers, "/swarm.ext.v1.BroadcastRelay/", "Exchange");
-        Add(table, Nodes, "/swarm.ext.v1.Claims/", "Renew", "Follow");
-        Add(table, Nodes | Writers | AllowedCallers.JobClient, "/swarm.ext.v1.Claims/", "Write");
-        Add(table, Nodes | Readers, "/swarm.ext.v1.Claims/", "List", "ListWork", "ListSchedules");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
-        Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");
         Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget");
         Add(table, Writers, "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Writers, "/swarm.ext.v1.Drains/", "Start");
@@ -120,17 +116,6 @@ public static class MethodRoles
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
         Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
-        Add(
-            table,
-            Nodes | Readers,
-            "/swarm.ext.v1.JobHistory/",
-            "GetReport",
-            "ListCauses",
-            "ListJobs",
-            "GetJob",
-            "ListMatches",
-            "ListHosts"
-        );
         Add(table, Nodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.StateHashes/", "Get");
         Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");

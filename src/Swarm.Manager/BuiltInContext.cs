@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>What a <see cref="ManagerFeature"/> can use of a new manager. Use it only while the manager is created.</summary>
+/// <summary>What a <see cref="BuiltInFeature"/> can use of a new manager. Use it only while the manager is created.</summary>
 internal sealed record BuiltInContext : ManagerContext
 {
     public BuiltInContext(ManagerContext context)
@@ -15,14 +15,14 @@ internal sealed record BuiltInContext : ManagerContext
     /// <summary>Gets the managers of the cluster.</summary>
     public required ManagerGroup Group { get; init; }
 
+    /// <summary>Gets who may call each method.</summary>
+    public required FeatureRoles Roles { get; init; }
+
     /// <summary>Gets the scheduler's options, including the application's plugins.</summary>
     public required PlacementOptions Placement { get; init; }
 
     /// <summary>Gets the service that sends requests to the nodes.</summary>
     public required NodeRequestsService NodeRequests { get; init; }
-
-    /// <summary>Gets or sets the part that renews the leases of hosts.</summary>
-    public LeaseRenewals? Leases { get; set; }
 
     /// <summary>Gets or sets the function that waits for a log entry, and returns the state after it. Null if that is no longer known.</summary>
     public Func<ulong, CancellationToken, Task<StoreView?>> FindState { get; set; } = static (_, _) => Task.FromResult<StoreView?>(null);

@@ -14,6 +14,9 @@ internal static partial class ManagerLog
     [LoggerMessage(EventId = 229, Level = LogLevel.Error, Message = "The {Extension} failed and will be retried in {Delay}: {Cause}")]
     public static partial void ExtensionFailed(ILogger logger, string extension, string delay, string cause, Exception error);
 
+    [LoggerMessage(EventId = 720, Level = LogLevel.Error, Message = "Feature '{Feature}' threw an exception in {Operation}")]
+    public static partial void FeatureFailed(ILogger logger, string feature, string operation, Exception error);
+
     [LoggerMessage(EventId = 219, Level = LogLevel.Error, Message = "Unexpected error in a stream of {Request}. The stream ends")]
     public static partial void StreamFailed(ILogger logger, string request, Exception error);
 

@@ -1,46 +1,165 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The <see cref="ManagerFeature.ResourceKinds"/> of all features. Only the managers write these resources.</summary>
-internal static class ReservedKinds
+/// <summary>The resource kinds that only their feature may write, as one manager sees them. Immutable.</summary>
+/// <remarks>
+/// Unless a feature is built in, its rules are also stored as labels on the kind's <see cref="Extension"/>, so that a manager without the
+/// feature can enforce them.
+/// </remarks>
+internal sealed class ReservedKinds
 {
-    private static readonly string[] Kinds = [.. SwarmManager.DefaultFeatures.SelectMany(static feature => feature.ResourceKinds)];
+    public const string OwnerLabel = "swarm.ext.v1.feature";
 
-    private static readonly string[] Private = [.. SwarmManager.DefaultFeatures.SelectMany(static feature => feature.PrivateKinds)];
+    private const string PrivateLabel = OwnerLabel + ".private";
+    private const string BackupLabel = OwnerLabel + ".backup";
+    private const int MaxNameLength = 63;
+    private const int MaxNamedFeatures = 10;
 
-    private static readonly Dictionary<string, ManagerFeature> InBackups = SwarmManager
-        .DefaultFeatures.SelectMany(static feature => feature.BackupKinds, static (feature, kind) => (kind, feature))
-        .ToDictionary(StringComparer.Ordinal);
+    private readonly Dictionary<string, (ManagerFeature Owner, Annotations Rules)> _kinds = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Gets the form in which a backup contains an extension or a resource. Null if the backup omits it.</summary>
-    public static IStoreObject? ToBackup(IStoreObject o) =>
+    /// <exception cref="ArgumentException">A declaration is invalid.</exception>
+    public ReservedKinds(IReadOnlyList<ManagerFeature> features)
+    {
+        Features = features;
+        var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (ManagerFeature feature in features)
+        {
+            if (!LabelValues.IsPrintable(feature.Name ?? "", MaxNameLength) || !names.Add(feature.Name!))
+            {
+                throw new ArgumentException(
+                    $"{feature.GetType().Name} is named '{feature.Name}'. Use a unique name of 1 to {MaxNameLength} characters."
+                );
+            }
+
+            if (feature.PrivateKinds.Concat(feature.BackupKinds).Except(feature.ResourceKinds).FirstOrDefault() is { } stray)
+            {
+                throw new ArgumentException($"Feature '{feature.Name}' has a rule for the kind '{stray}'. Add it to ResourceKinds.");
+            }
+
+            foreach (string kind in feature.ResourceKinds)
+            {
+                Add(kind, feature);
+            }
+        }
+    }
+
+    /// <summary>Gets all of the manager's features.</summary>
+    public IReadOnlyList<ManagerFeature> Features { get; }
+
+    /// <summary>Checks whether a kind belongs to a feature, even one that this manager lacks. Ignores case.</summary>
+    public bool Contains(IStoreReader state, string kind) => FindRules(state, kind) is not null;
+
+    /// <summary>Checks whether an object is a reserved kind or one of its resources.</summary>
+    public bool Contains(IStoreObject o) =>
         o switch
         {
-            _ when !Contains(o) => o,
-            Resource resource => InBackups.GetValueOrDefault(resource.Kind)?.ToBackup(resource),
-            _ => InBackups.ContainsKey(o.Name) ? o : null,
-        };
-
-    /// <summary>Gets a resource as a client sees it that may only read.</summary>
-    public static Resource WithoutPrivateData(Resource resource) => Private.Contains(resource.Kind) ? resource.WithPayload(null) : resource;
-
-    /// <summary>Gets the feature of a resource that backups contain. Null for the resources of users.</summary>
-    public static ManagerFeature? FindFeature(Resource resource) => InBackups.GetValueOrDefault(resource.Kind);
-
-    /// <summary>Checks whether only the managers write the resources of a kind.</summary>
-    /// <param name="kind">The kind. Upper and lower case do not matter.</param>
-    public static bool Contains(string kind) => Kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>Checks whether an object belongs to a reserved kind.</summary>
-    /// <returns>True for the extension that defines the kind, and for its resources.</returns>
-    public static bool Contains(IStoreObject o) =>
-        o switch
-        {
-            Resource resource => Contains(resource.Kind),
-            Extension => Contains(o.Name),
+            Resource resource => _kinds.ContainsKey(resource.Kind),
+            Extension extension => _kinds.ContainsKey(o.Name) || Has(extension.Annotations, OwnerLabel),
             _ => false,
         };
+
+    /// <summary>Gets the feature that owns a resource, if this manager has it.</summary>
+    public ManagerFeature? FindFeature(Resource resource) => _kinds.TryGetValue(resource.Kind, out var known) ? known.Owner : null;
+
+    /// <summary>Gets a kind or a resource as a backup contains it. Null if the backup omits it.</summary>
+    public IStoreObject? ToBackup(IStoreReader state, IStoreObject o)
+    {
+        var resource = o as Resource;
+        if (FindRules(state, resource?.Kind ?? o.Name) is { } rules && !Has(rules, BackupLabel))
+        {
+            return null;
+        }
+
+        return resource is not null && FindFeature(resource) is { } feature ? feature.ToBackup(resource) : o;
+    }
+
+    /// <summary>Gets a resource as a read-only client sees it.</summary>
+    public Resource WithoutPrivateData(IStoreReader state, Resource resource)
+    {
+        // A watch can replay resources of a kind that has since been removed, along with its rules.
+        Annotations? stored = state.GetByName<Extension>(resource.Kind)?.Annotations;
+        bool isPrivate = _kinds.TryGetValue(resource.Kind, out var known) ? Has(known.Rules, PrivateLabel) : stored is null;
+        return isPrivate || Has(stored, PrivateLabel) ? resource.WithPayload(null) : resource;
+    }
+
+    /// <summary>Names the features that have resources in a state but are missing from this manager. Empty if there are none.</summary>
+    public string DescribeMissing(IStoreReader state)
+    {
+        IEnumerable<string> missing = state
+            .All<Extension>()
+            .Select(static kind => kind.Annotations)
+            .Where(rules => Has(rules, OwnerLabel) && !IsInstalled(rules) && state.ResourcesByKind(rules.Name).Any())
+            .DistinctBy(static rules => rules.Labels[OwnerLabel])
+            .Select(static rules => $"feature '{rules.Labels[OwnerLabel]}' (kind {rules.Name})");
+        return ForeignText.Clean(string.Join(", ", missing.Take(MaxNamedFeatures)));
+    }
+
+    /// <summary>Stores a kind with its current rules, if it belongs to the feature.</summary>
+    public bool TryDefine(IStoreTransaction tx, string kind, ManagerFeature feature)
+    {
+        if (!_kinds.TryGetValue(kind, out var known) || known.Owner != feature || known.Rules.Name != kind)
+        {
+            return false;
+        }
+
+        if (tx.GetByName<Extension>(kind) is not { } stored)
+        {
+            tx.Create(new Extension { Id = tx.Ids.NewId(), Annotations = known.Rules });
+        }
+        else if (!known.Rules.Equals(stored.Annotations))
+        {
+            if (Has(stored.Annotations, OwnerLabel) && !IsInstalled(stored.Annotations))
+            {
+                return false;
+            }
+
+            tx.Update(stored.WithAnnotations(known.Rules));
+        }
+
+        return true;
+    }
+
+    private static bool Has(Annotations? rules, string label) => rules is not null && rules.Labels.ContainsKey(label);
+
+    private bool IsInstalled(Annotations stored) =>
+        _kinds.TryGetValue(stored.Name, out var known) && known.Rules.Labels[OwnerLabel] == stored.Labels[OwnerLabel];
+
+    private Annotations? FindRules(IStoreReader state, string kind)
+    {
+        if (_kinds.TryGetValue(kind, out var known))
+        {
+            return known.Rules;
+        }
+
+        Annotations? stored = state.GetByName<Extension>(kind)?.Annotations;
+        return Has(stored, OwnerLabel) ? stored : null;
+    }
+
+    private void Add(string kind, ManagerFeature feature)
+    {
+        var rules = new Annotations { Name = kind, Labels = { [OwnerLabel] = feature.Name } };
+        if (feature.PrivateKinds.Contains(kind))
+        {
+            rules.Labels[PrivateLabel] = "true";
+        }
+
+        if (feature.BackupKinds.Contains(kind))
+        {
+            rules.Labels[BackupLabel] = "true";
+        }
+
+        if (!LabelValues.IsPrintable(kind, MaxNameLength) || !_kinds.TryAdd(kind, (feature, rules)))
+        {
+            throw new ArgumentException(
+                $"Feature '{feature.Name}' declares the kind '{kind}', which is taken or invalid. "
+                    + $"Use a unique name of 1 to {MaxNameLength} characters."
+            );
+        }
+    }
 }

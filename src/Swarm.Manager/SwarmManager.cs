@@ -30,7 +30,8 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
-    private readonly LeaseRenewals _leases;
+    private readonly FeatureRoles _roles;
+    private readonly SortedDictionary<string, FeatureContext> _features = new(StringComparer.Ordinal);
     private readonly StateCheck _stateCheck;
     private readonly ClockCheck _clock;
     private readonly ExtensionFaults _faults;
@@ -90,6 +91,8 @@ public sealed class SwarmManager : IAsyncDisposable
 
         ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
         Writer = context.Writer;
+        Kinds = context.Admission.Kinds;
+        _roles = new FeatureRoles(Kinds.Features);
         Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
@@ -98,15 +101,14 @@ public sealed class SwarmManager : IAsyncDisposable
         AddDispatcher(features);
         _networks = AddNetworks(features);
         AddFeatures(features);
-        _leases = features.Leases!;
         _stateCheck = AddStateCheck(features);
         AddLeaderParts(features, bootstrap);
         LocalServices = BindServices(features);
         RemoteServices = _group.ToRemoteServices(LocalServices);
     }
 
-    /// <summary>Gets all features of a manager. Their rules, controllers and parts run in this order.</summary>
-    internal static IReadOnlyList<ManagerFeature> DefaultFeatures { get; } =
+    /// <summary>Gets new instances of the features that every manager has. Their rules and parts run in this order.</summary>
+    internal static IReadOnlyList<ManagerFeature> DefaultFeatures =>
     [
         new ControlApiFeature(),
         new CertificateFeature(),
@@ -125,6 +127,8 @@ public sealed class SwarmManager : IAsyncDisposable
         new BroadcastFeature(),
         new CustomResourceFeature(),
     ];
+
+    internal ReservedKinds Kinds { get; }
 
     internal static string Version =>
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
@@ -171,8 +175,20 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClockProblem => _clock.Problem;
 
-    /// <summary>Gets one line for each of the application's extensions that is failing on this manager. Empty if they all work.</summary>
-    public IReadOnlyList<string> ExtensionProblems => _faults.Problems;
+    /// <summary>Gets one line for each extension that is failing on this manager, and one for missing features. Empty if all is well.</summary>
+    public IReadOnlyList<string> ExtensionProblems
+    {
+        get
+        {
+            List<string> problems = [.. _faults.Problems, .. _features.Values.Select(static f => f.RecentFailure).OfType<string>()];
+            if (Kinds.DescribeMissing(Writer.Committed) is { Length: > 0 } missing)
+            {
+                problems.Add($"this manager lacks {missing}, which the cluster uses. Call AddManagerFeature on every manager");
+            }
+
+            return problems;
+        }
+    }
 
     /// <summary>Gets whether a restore of a backup into this cluster has ended.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -318,10 +334,13 @@ public sealed class SwarmManager : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <inheritdoc cref="LeaseRenewals.IsOfOnlyNode"/>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsLeaseOfOnlyNode(string leaseId) => _leases.IsOfOnlyNode(leaseId);
+    /// <summary>Gets this manager's feature of a type, or null if it has none.</summary>
+    public T? FindFeature<T>()
+        where T : ManagerFeature => Kinds.Features.OfType<T>().FirstOrDefault();
+
+    /// <summary>Gets who may call a method, including the methods of features. Assign it to <see cref="CallerRules.Roles"/>.</summary>
+    /// <param name="method">The full name: <c>/package.Service/Method</c>.</param>
+    public AllowedCallers GetAllowedCallers(string method) => _roles.Of(method);
 
     /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -338,7 +357,7 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         Func<IController>[] controllers = GetControllers(
             new SwarmManagerOptions { PlacementPlugins = [.. plugins] },
-            new OrchestrationOptions()
+            new OrchestrationOptions { Admission = new ServiceAdmission(DefaultFeatures, new ManagerStatusList()) }
         );
         return controllers.Select(static create => create().Name);
     }
@@ -349,7 +368,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return
         [
             .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),
-            .. options.EnabledFeatures.SelectMany(feature => feature.GetControllers(orchestration.Admission)),
+            .. orchestration.Admission.Features.SelectMany(feature => feature.GetControllers(orchestration.Admission)),
         ];
     }
 
@@ -364,14 +383,6 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.Random.NextUInt64(),
             manager.CreateLogger<DispatcherService>()
         );
-
-    private static void AddFeatures(BuiltInContext manager)
-    {
-        foreach (ManagerFeature feature in manager.Options.EnabledFeatures)
-        {
-            feature.AddTo(manager);
-        }
-    }
 
     private static void AddLeaderParts(BuiltInContext manager, ClusterBootstrap? bootstrap)
     {
@@ -419,7 +430,7 @@ public sealed class SwarmManager : IAsyncDisposable
     )
     {
         var random = new SeededRandom(seed);
-        var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
+        var admission = new ServiceAdmission(options.CreateFeatures(), ManagerStatuses);
         var orchestration = new OrchestrationOptions
         {
             Admission = admission,
@@ -429,6 +440,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Func<IController>[] controllers = 
         [
             .. GetControllers(options, orchestration),
+            .. admission.Kinds.Features.SelectMany(GetFeatureControllers),
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
@@ -461,9 +473,30 @@ public sealed class SwarmManager : IAsyncDisposable
         return new BuiltInContext(manager)
         {
             Group = _group,
+            Roles = _roles,
             Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
             NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
         };
+    }
+
+    // The contexts need the writer, so they are created later, but before the first term starts.
+    private IEnumerable<Func<IController>> GetFeatureControllers(ManagerFeature feature) =>
+        Enumerable.Range(0, feature.Controllers.Count).Select(Func<IController> (i) => () => _features[feature.Name].CreateController(i));
+
+    private void AddFeatures(BuiltInContext manager)
+    {
+        foreach (ManagerFeature feature in Kinds.Features)
+        {
+            if (feature is BuiltInFeature builtIn)
+            {
+                builtIn.AddTo(manager);
+                continue;
+            }
+
+            var context = new FeatureContext(manager, feature);
+            _features.Add(feature.Name, context);
+            context.Configure();
+        }
     }
 
     private void AddDispatcher(BuiltInContext manager)
@@ -510,16 +543,14 @@ public sealed class SwarmManager : IAsyncDisposable
         string[] capabilities =
         [
             NodeShutdown.Feature,
-            .. manager.Options.EnabledFeatures.SelectMany(static feature => feature.Capabilities).Order(StringComparer.Ordinal),
+            .. manager.Admission.Features.SelectMany(static feature => feature.Capabilities).Order(StringComparer.Ordinal),
             NetworksService.Feature,
             RaftTransport.LinkFeature,
-            .. manager.Options.Features,
         ];
         manager.OwnServices.Add(Api.Health.BindService(_health));
         manager.OwnServices.Add(
             Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId, Time = manager.Time })
         );
-        manager.OwnServices.AddRange(manager.Options.Services);
         if (manager.Options.ForceNewCluster is { } forceNewCluster)
         {
             manager.OwnServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));

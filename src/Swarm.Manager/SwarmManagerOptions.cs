@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Grpc.Core;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
@@ -12,6 +11,8 @@ namespace Swarm.Manager;
 /// <summary>Options for a manager.</summary>
 public sealed class SwarmManagerOptions
 {
+    private readonly List<ManagerFeature> _features = [];
+
     /// <summary>The address at which other nodes reach this manager, as HOST:PORT. Other nodes receive this address. Required.</summary>
     public string AdvertiseAddress { get; set; } = "";
 
@@ -91,19 +92,8 @@ public sealed class SwarmManagerOptions
     /// </summary>
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
-    /// <summary>
-    /// gRPC services of the application. This manager serves them with its own services, and does not forward their calls. Callers on
-    /// other machines can use only the methods in <see cref="Api.MethodRoles"/>. Default: none.
-    /// </summary>
-    public IReadOnlyList<ServerServiceDefinition> Services { get; set; } = [];
-
-    /// <summary>
-    /// Names of additional features to announce to other nodes. The manager always announces its own features. Default: none.
-    /// </summary>
-    public IReadOnlyList<string> Features { get; set; } = [];
-
-    /// <summary>Gets or sets the features of this manager. Default: all. A test removes some.</summary>
-    internal IReadOnlyList<ManagerFeature> EnabledFeatures { get; set; } = SwarmManager.DefaultFeatures;
+    /// <summary>Gets or sets a replacement for <see cref="SwarmManager.DefaultFeatures"/>, so that a test can remove some.</summary>
+    internal IReadOnlyList<ManagerFeature>? EnabledFeatures { get; set; }
 
     /// <summary>Gets or sets the time before a manager that is not reachable is replaced. A simulation varies it.</summary>
     internal TimeSpan ReplacementDelay { get; set; } = ManagerCountMachine.ChangeDelay;
@@ -135,6 +125,21 @@ public sealed class SwarmManagerOptions
         Reconcilers[kind.Name] = manager => CustomResourceFeature.AddReconciler(manager, kind, reconciler, options);
     }
 
+    /// <summary>Adds a feature, replacing any earlier one with the same type and name.</summary>
+    /// <exception cref="ArgumentException">Its name, kinds or methods are invalid, or belong to Swarm or another feature.</exception>
+    public void AddFeature(ManagerFeature feature)
+    {
+        ArgumentNullException.ThrowIfNull(feature);
+        ArgumentOutOfRangeException.ThrowIfLessThan(feature.MaxBusyTurns, 1);
+        _features.RemoveAll(other => other.GetType() == feature.GetType() && other.Name == feature.Name);
+
+        // A worker must report a conflict now, not when it is promoted.
+        ManagerFeature[] all = [.. CreateFeatures(), feature];
+        _ = new ReservedKinds(all);
+        _ = new FeatureRoles(all);
+        _features.Add(feature);
+    }
+
     /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
     /// <param name="name">Identifies the reactor in the log and the health check.</param>
     /// <param name="create">Called at the start of each leadership term, and after each failure.</param>
@@ -152,6 +157,9 @@ public sealed class SwarmManagerOptions
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
+
+    /// <summary>Lists the features for one manager.</summary>
+    internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>

@@ -12,7 +12,10 @@ public sealed class MethodRolesTests
     [Fact]
     public void All_AgainstTheServices_CoversEveryMethodAndNoOther()
     {
-        IEnumerable<string> methods = Contracts.Services.SelectMany(s => s.Methods, (s, m) => $"/{s.FullName}/{m.Name}");
+        // Manager features declare the roles of these services.
+        IEnumerable<string> methods = Contracts
+            .Services.Where(static s => s.Name is not ("Claims" or "JobHistory" or "DashboardLinks"))
+            .SelectMany(s => s.Methods, (s, m) => $"/{s.FullName}/{m.Name}");
 
         Assert.Equal(methods.Order(StringComparer.Ordinal), MethodRoles.All.Keys.Order(StringComparer.Ordinal));
     }
@@ -40,11 +43,8 @@ public sealed class MethodRolesTests
             ("NodeCA" or "Formation", _) => Joining,
             ("Gateways", "Follow") => Nodes,
             ("BroadcastRelay", _) => Writers,
-            ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
-            ("Claims", "Write") => Nodes | Writers | AllowedCallers.JobClient,
-            ("Claims", "List" or "ListWork" or "ListSchedules") or ("JobHistory", _) => Nodes | Readers,
             ("SharedData" or "SharedKeys", _) or ("ManagerLocator", "Exchange") => Nodes,
-            ("Departure", _) or ("Claims", "Renew" or "Follow") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
+            ("Departure", _) or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
             ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers

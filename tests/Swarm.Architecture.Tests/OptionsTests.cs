@@ -55,7 +55,6 @@ public sealed class OptionsTests : IDisposable
                 "RaftGroupOptions:Tls:Authority", // AuthorityPath
                 "RaftGroupOptions:Tls:Certificate", // CertificatePath
                 "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.Placement.GenericResources
-                "SwarmManagerOptions:Services", // gRPC services are code.
             ],
             types.SelectMany(static type => FindUnbound(type, type.Name)).Order(StringComparer.Ordinal)
         );

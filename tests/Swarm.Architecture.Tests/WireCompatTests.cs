@@ -14,9 +14,13 @@ public sealed partial class WireCompatTests
 
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
+    private static readonly Dictionary<string, AllowedCallers> Roles = new(
+        new FeatureRoles(SwarmManager.DefaultFeatures).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
+    );
+
     [Fact]
     public void Table_HoldsEveryMethodWithItsCallers() =>
-        Assert.Equal(MethodRoles.All.Select(m => (m.Key, Who(m.Value))).Order(), Table.Select(m => (m.Key, m.Value.Who)).Order());
+        Assert.Equal(Roles.Select(m => (m.Key, Who(m.Value))).Order(), Table.Select(m => (m.Key, m.Value.Who)).Order());
 
     [Fact]
     public async Task Table_SaysWhatAManagerAnswers()
@@ -31,8 +35,8 @@ public sealed partial class WireCompatTests
 
         Assert.Equal(
             Table.Select(m => (m.Key, m.Value.Answer, m.Value.Sentence)).Order(),
-            MethodRoles
-                .All.Keys.Select(m =>
+            Roles
+                .Keys.Select(m =>
                     binder.Messages.TryGetValue(m, out string? rejection)
                         ? (m, rejection.Length == 0 ? "supported" : "unimplemented", rejection)
                         : (m, "not there", "")

@@ -52,6 +52,18 @@ public sealed class EmbeddingDocumentTests : IDisposable
         Assert.Equal("Published 7 characters", printed.Trim());
     }
 
+    [Fact]
+    public async Task Feature_HoldsASeatOnce()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/extend-managers.md",
+            "class SeatFeature",
+            ("/var/lib/app/node", Path.Combine(_home, "seats"))
+        );
+
+        Assert.Equal("held taken", printed.Trim().ReplaceLineEndings(" "));
+    }
+
     private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(

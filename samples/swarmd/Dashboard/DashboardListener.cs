@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Hosting;
@@ -30,7 +31,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
     public static void Add(IServiceCollection services, DashboardSettings settings)
     {
         var links = new SwarmDashboardLinks(settings.Url);
-        services.AddSingleton(new SwarmManagerOptions { Services = [links.CreateService()] });
+        services.Configure<SwarmManagerOptions>(manager => manager.AddFeature(new LoginFeature(links)));
 
         // Its only warning is about the keys in memory.
         services.AddLogging(static log => log.AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error));
@@ -93,5 +94,15 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         app.UseAuthorization();
         app.MapSwarmDashboard("");
         return app;
+    }
+
+    private sealed class LoginFeature(SwarmDashboardLinks links) : ManagerFeature
+    {
+        public override string Name => "dashboard-login";
+
+        public override IReadOnlyDictionary<string, AllowedCallers> Roles => SwarmDashboardLinks.Roles;
+
+        // A link works only on the manager that created it.
+        public override void Configure(FeatureContext context) => context.AddService(links.CreateService(), forwardToLeader: false);
     }
 }

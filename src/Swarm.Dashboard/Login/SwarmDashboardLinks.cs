@@ -2,6 +2,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Login;
 
@@ -43,6 +44,14 @@ public sealed class SwarmDashboardLinks
         _clock = new MonotonicClock(_time);
     }
 
+    /// <summary>Gets who may call the methods of <see cref="CreateService"/>.</summary>
+    public static IReadOnlyDictionary<string, AllowedCallers> Roles =>
+        new Dictionary<string, AllowedCallers>
+        {
+            ["/swarm.ext.v1.DashboardLinks/Create"] =
+                AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers,
+        };
+
     /// <summary>Gets the address of the dashboard. It ends with a slash.</summary>
     public Uri Address { get; }
 
@@ -51,7 +60,8 @@ public sealed class SwarmDashboardLinks
     /// <returns>The link.</returns>
     public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
 
-    /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>. Add it to <c>SwarmManagerOptions.Services</c>.</summary>
+    /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
+    /// <remarks>Serve it from a manager feature with <see cref="Roles"/>, and without forwarding to the leader.</remarks>
     /// <returns>The service.</returns>
     public ServerServiceDefinition CreateService() => Api.Ext.DashboardLinks.BindService(new DashboardLinkService(this));
 

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
 
@@ -49,7 +50,7 @@ internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : Hos
                 node.Context.IsEphemeral
                 && node.Status is { ExpectedManagers: > 1 } status
                 && status.Managers.Count - status.MissingManagers.Count < status.ExpectedManagers,
-            IsAlone = leaseId => node.Manager?.IsLeaseOfOnlyNode(leaseId) == true,
+            IsAlone = leaseId => node.Manager?.FindFeature<ClaimFeature>()?.IsLeaseOfOnlyNode(leaseId) == true,
             FindWebEndpoint = new OwnWebServer(services, options.Addresses.HttpPort).Find,
         };
     }

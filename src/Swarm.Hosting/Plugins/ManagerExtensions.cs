@@ -36,6 +36,11 @@ internal static class ManagerExtensions
             registration.AddTo(options, services);
         }
 
+        foreach (ManagerFeature feature in services.GetServices<ManagerFeature>())
+        {
+            options.AddFeature(feature);
+        }
+
         options.PlacementPlugins = [.. options.PlacementPlugins, .. CreatePlugins(services)];
 
         // The same options can belong to a node that starts again, with new services.

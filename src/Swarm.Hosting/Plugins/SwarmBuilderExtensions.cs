@@ -122,6 +122,22 @@ public static class SwarmBuilderExtensions
         return builder.UseInProcessExecutor(static _ => { });
     }
 
+    /// <summary>Adds a feature with its own resource kinds, controllers and gRPC methods. Add it on all nodes that can become managers.</summary>
+    /// <remarks>If its name, kinds or methods conflict with Swarm's or another feature's, the host fails to start.</remarks>
+    /// <typeparam name="T">Created once, with the node. Its constructor can take singletons, but not the node or its client.</typeparam>
+    [Experimental("SWARM001")]
+    public static ISwarmBuilder AddManagerFeature<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder
+    )
+        where T : ManagerFeature
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, T>());
+
+        // A feature is reason enough to run a node, and every node needs an executor.
+        return builder.UseInProcessExecutor(static _ => { });
+    }
+
     /// <summary>
     /// Adds a placement plugin, which takes part in the selection of nodes for tasks. It is created once, together with the node. Add it on
     /// all nodes that can become managers. If the managers have different plugins, the leader logs it.

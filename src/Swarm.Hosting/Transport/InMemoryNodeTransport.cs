@@ -34,6 +34,7 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
             {
                 var listen = new InMemoryListenOptions
                 {
+                    Roles = options.Roles,
                     IsBlacklisted = options.IsBlacklisted,
                     IsWorker = options.IsWorker,
                     HasNewerCertificate = options.HasNewerCertificate,

@@ -17,7 +17,9 @@ namespace Swarm.Manager;
 /// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
 internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, ManagerStatusList managers)
 {
-    public IReadOnlyList<ManagerFeature> Features => features;
+    public IReadOnlyList<BuiltInFeature> Features { get; } = [.. features.OfType<BuiltInFeature>()];
+
+    public ReservedKinds Kinds { get; } = new(features);
 
     public ManagerStatusList Managers => managers;
 
@@ -71,7 +73,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
     private SpecRequest Adjust(IStoreReader state, SpecRequest change)
     {
         change = ServiceReferences.ResolveNetworks(state, change);
-        foreach (ManagerFeature feature in features)
+        foreach (BuiltInFeature feature in Features)
         {
             change = feature.AdjustSpec(state, change);
         }
@@ -94,7 +96,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
             violations.Collect(() => Canaries.Check(change.Spec, change.StoredSpec is null ? null : change.Service));
         }
 
-        foreach (ManagerFeature feature in features)
+        foreach (BuiltInFeature feature in Features)
         {
             violations.Collect(() => feature.CheckSpec(state, change));
         }

@@ -16,33 +16,35 @@ namespace Swarm.Manager;
 internal static class BackupContent
 {
     /// <summary>Returns the objects. Each object comes after the objects that it refers to.</summary>
-    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state) => GetObjects(state, state.All<Resource>());
+    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state, ReservedKinds kinds) =>
+        GetObjects(state, kinds, state.All<Resource>());
 
     /// <summary>Returns the objects in the order in which a restore creates them. Each enumeration reads them from the state again.</summary>
-    public static IEnumerable<IStoreObject> GetInRestoreOrder(IStoreReader state)
+    public static IEnumerable<IStoreObject> GetInRestoreOrder(IStoreReader state, ReservedKinds kinds)
     {
         string[] ids =
         [
             .. state
                 .All<Resource>()
                 .Where(static r => r.Kind != CustomResourceData.StoredKind)
-                .Select(static r => (r.Id, Order: GetRestoreOrder(r)))
+                .Select(r => (r.Id, Order: kinds.FindFeature(r)?.GetRestoreOrder(r) ?? 0))
                 .OrderBy(static r => r.Order)
                 .Select(static r => r.Id),
         ];
 
         // Custom resources come last. Otherwise their reconcilers would recreate objects that are about to be restored.
-        return GetObjects(state, ids.Select(id => state.Get<Resource>(id)!)).Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
+        return GetObjects(state, kinds, ids.Select(id => state.Get<Resource>(id)!)).Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
     }
 
     /// <summary>Returns the objects in chunks.</summary>
     /// <param name="state">The state.</param>
+    /// <param name="kinds">The backup rules of the features.</param>
     /// <param name="maxBytes">The approximate maximum size of a chunk in bytes.</param>
-    public static IEnumerable<StoreSnapshot> GetChunks(IStoreReader state, int maxBytes)
+    public static IEnumerable<StoreSnapshot> GetChunks(IStoreReader state, ReservedKinds kinds, int maxBytes)
     {
         var chunk = new StoreSnapshot();
         int bytes = 0;
-        foreach (IStoreObject o in GetObjects(state))
+        foreach (IStoreObject o in GetObjects(state, kinds))
         {
             int size = o.CalculateSize();
             if (bytes > 0 && bytes + size > maxBytes)
@@ -88,20 +90,18 @@ internal static class BackupContent
         };
     }
 
-    private static IEnumerable<IStoreObject> GetObjects(IStoreReader state, IEnumerable<Resource> resources) =>
+    private static IEnumerable<IStoreObject> GetObjects(IStoreReader state, ReservedKinds kinds, IEnumerable<Resource> resources) =>
         Enumerable
             .Empty<IStoreObject>()
             .Concat(state.All<Cluster>().Select(GetClusterSettings))
             .Concat(state.All<Node>().Select(GetNodeSummary))
-            .Concat(state.All<Extension>().Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
-            .Concat(resources.Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
+            .Concat(state.All<Extension>().Select(o => kinds.ToBackup(state, o)).OfType<IStoreObject>())
+            .Concat(resources.Select(o => kinds.ToBackup(state, o)).OfType<IStoreObject>())
             .Concat(state.All<Network>())
             .Concat(state.All<Secret>())
             .Concat(state.All<Config>())
             .Concat(state.All<Volume>())
             .Concat(state.All<Service>().Select(s => GetService(s, state)));
-
-    private static long GetRestoreOrder(Resource resource) => ReservedKinds.FindFeature(resource)?.GetRestoreOrder(resource) ?? 0;
 
     private static void Add(StoreSnapshot chunk, IStoreObject o)
     {

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Creates and restores backups.</summary>
-internal sealed class BackupFeature : ManagerFeature
+internal sealed class BackupFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> Capabilities => [BackupService.Feature];
 

@@ -66,7 +66,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         BackupHead head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
         head.MaxObjectBytes = (uint)RestoreObjects.GetMaxSize(_options.MaxEntryBytes);
         await WriteAsync(new BackupPart { Head = head });
-        foreach (StoreSnapshot chunk in BackupContent.GetChunks(state, _options.MaxPartBytes))
+        foreach (StoreSnapshot chunk in BackupContent.GetChunks(state, _options.Admission.Kinds, _options.MaxPartBytes))
         {
             await WriteAsync(new BackupPart { Objects = chunk.ToByteString() });
         }
@@ -120,7 +120,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
                 }
             }
 
-            set.Complete();
+            set.Complete(_options.Admission.Kinds);
 
             // From this point, the restore continues even if the caller disconnects.
             StoreView state = await _read(context.CancellationToken);

@@ -27,7 +27,7 @@ internal static class DeclaredServices
         string name = stored.Spec.Annotations.Name;
         if (GetDeclaration(stored) != GetDeclaration(restored))
         {
-            return new RestoreMerge(Difference: $"the application declares the service {name} in another version or with other settings");
+            return new RestoreMerge(difference: $"the application declares the service {name} in another version or with other settings");
         }
 
         // Another counter would start a run of a batch job, and an earlier start would let an earlier application win.
@@ -41,12 +41,12 @@ internal static class DeclaredServices
 
         if (spec.Equals(stored.Spec))
         {
-            return default;
+            return RestoreMerge.None;
         }
 
         return stored.PreviousSpec is null
             ? new RestoreMerge(tx => admission.Write(tx, new SpecRequest(SpecCause.Update, stored, spec)))
-            : new RestoreMerge(Difference: $"the service {name} was changed in this cluster");
+            : new RestoreMerge(difference: $"the service {name} was changed in this cluster");
     }
 
     private static string? GetDeclaration(Service service) =>

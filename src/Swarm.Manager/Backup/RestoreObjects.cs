@@ -21,7 +21,7 @@ internal static class RestoreObjects
     /// <summary>Checks whether the store already contains an object of the backup.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the store contains a different object with this
     /// id.</exception>
-    public static bool Exists(IStoreReader state, IStoreObject o)
+    public static bool Exists(IStoreReader state, ReservedKinds kinds, IStoreObject o)
     {
         // The managers renew certificates under the same id, and each cluster creates its own account. No service refers to these secrets.
         if (o is Secret { Internal: true } && state.GetByName<Secret>(o.Name) is { Internal: true })
@@ -35,7 +35,7 @@ internal static class RestoreObjects
             return true;
         }
 
-        if (ReservedKinds.Contains(o))
+        if (kinds.Contains(o))
         {
             return o is Extension ? state.GetByName<Extension>(o.Name) is not null : Find(state, o) is not null;
         }

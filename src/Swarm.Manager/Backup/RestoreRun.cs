@@ -58,7 +58,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         var isMissing = new List<bool>();
         foreach (IStoreObject o in set.Objects)
         {
-            RestoreMerge? existing = RestoreObjects.Exists(state, o) ? Merge(state, cluster, o) : null;
+            RestoreMerge? existing = RestoreObjects.Exists(state, admission.Kinds, o) ? Merge(state, cluster, o) : null;
             isMissing.Add(existing is not { Write: null });
             if (existing?.Difference is { } difference && ++response.Skipped <= MaxDifferences)
             {
@@ -73,31 +73,35 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
     private RestoreMerge Merge(IStoreReader state, Cluster cluster, IStoreObject o)
     {
-        RestoreMerge result = default;
+        RestoreMerge result = RestoreMerge.None;
         if (DeclaredServices.FindSuccessor(state, o) is { } successor)
         {
             result = DeclaredServices.Merge(successor, (Service)o, admission);
         }
-        else if (o is Resource resource && ReservedKinds.FindFeature(resource) is { } feature)
+        else if (o is Resource resource && admission.Kinds.FindFeature(resource) is { } feature)
         {
             result = feature.Merge(state.Get<Resource>(o.Id)!, resource);
+            if (result.Write is { } write)
+            {
+                result = new RestoreMerge(tx => write(new AdmittedTransaction(tx, admission, feature)), result.Difference);
+            }
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
         {
-            result = new RestoreMerge(Difference: $"the managers have created another secret {o.Name}");
+            result = new RestoreMerge(difference: $"the managers have created another secret {o.Name}");
         }
 
         // Only a new cluster lacks data by chance. In another one, an operator may have resumed a job.
         return result.Write is not null && (cluster.Id == set.ClusterId || state.IsRestored())
-            ? new RestoreMerge(Difference: $"{o.Id} has changed since the backup")
+            ? new RestoreMerge(difference: $"{o.Id} has changed since the backup")
             : result;
     }
 
     private void Complete(IStoreTransaction tx)
     {
-        foreach (ManagerFeature feature in SwarmManager.DefaultFeatures)
+        foreach (ManagerFeature feature in admission.Kinds.Features)
         {
-            feature.OnRestored(tx, set.State!);
+            feature.OnRestored(new AdmittedTransaction(tx, admission, feature), set.State!);
         }
 
         if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)
@@ -147,7 +151,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             ulong made = 0;
             foreach (IStoreObject o in objects)
             {
-                if (!RestoreObjects.Exists(tx, o))
+                if (!RestoreObjects.Exists(tx, admission.Kinds, o))
                 {
                     Create(tx, o);
                     made++;
@@ -257,7 +261,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
                 );
             }
 
-            IStoreObject[] created = Array.FindAll(chunk, o => !RestoreObjects.Exists(state, o));
+            IStoreObject[] created = Array.FindAll(chunk, o => !RestoreObjects.Exists(state, admission.Kinds, o));
             IEnumerable<StoreAction> removals = created
                 .Select(o => RestoreObjects.FindReplaced(state, o))
                 .OfType<Network>()

@@ -63,8 +63,8 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
 
     /// <summary>Checks the backup after the last part.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: parts are missing, or the objects are not a
-    /// consistent state.</exception>
-    public void Complete()
+    /// consistent state. <see cref="SwarmErrorCode.FailedPrecondition"/>: the backup needs a missing feature.</exception>
+    public void Complete(ReservedKinds kinds)
     {
         if (_check.End is null)
         {
@@ -74,11 +74,20 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
         try
         {
             State = StoreView.FromObjects(_check.Head!.Index, TakeObjects());
-            Objects = BackupContent.GetInRestoreOrder(State);
+            Objects = BackupContent.GetInRestoreOrder(State, kinds);
         }
         catch (SwarmException e)
         {
             throw Incomplete(e.Message);
+        }
+
+        // Only the feature knows how to restore its data safely, for example without reusing fencing tokens.
+        if (kinds.DescribeMissing(State) is { Length: > 0 } missing)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the backup needs {missing}, which the leader lacks. Add it to every manager and try again. Nothing was restored"
+            );
         }
 
         ClusterId = _check.Head.ClusterId;

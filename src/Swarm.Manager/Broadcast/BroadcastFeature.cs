@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Manager;
 
 /// <summary>Messages between the hosts of applications. Each manager is a relay. It stores nothing, and opens no connection.</summary>
-internal sealed class BroadcastFeature : ManagerFeature
+internal sealed class BroadcastFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

@@ -6,7 +6,7 @@ using Swarm.Manager.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Certificates of nodes and clients, and the replacement of the root certificate.</summary>
-internal sealed class CertificateFeature : ManagerFeature
+internal sealed class CertificateFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> Capabilities => [ClientsService.Feature];
 

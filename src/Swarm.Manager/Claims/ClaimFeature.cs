@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
@@ -9,17 +12,29 @@ using Swarm.Store;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Exclusive work inside applications: keys, jobs, leader-only work and locks.</summary>
-internal sealed class ClaimFeature : ManagerFeature
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ClaimFeature : ManagerFeature
 {
+    private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
+    private const AllowedCallers Readers = Nodes | AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
+
+    private Func<string, bool> _isOfOnlyNode = static _ => false;
+
+    /// <inheritdoc/>
+    public override string Name => "jobs";
+
+    /// <inheritdoc/>
     public override IReadOnlyList<string> ResourceKinds =>
         [.. BackupKinds, ClaimRecords.LeaseKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
 
+    /// <inheritdoc/>
     public override IReadOnlyList<string> PrivateKinds =>
         [ClaimRecords.ClaimKind, ClaimRecords.ScheduleKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
 
+    /// <inheritdoc/>
     public override IReadOnlyList<string> BackupKinds =>
         [
             ClaimRecords.ClaimKind,
@@ -30,10 +45,66 @@ internal sealed class ClaimFeature : ManagerFeature
             ClaimRecords.RateUseKind,
         ];
 
-    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
-        [() => new ClaimController(admission.Managers)];
+    /// <inheritdoc/>
+    public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
+        new Dictionary<string, AllowedCallers>
+        {
+            ["/swarm.ext.v1.Claims/Renew"] = Nodes,
+            ["/swarm.ext.v1.Claims/Follow"] = Nodes,
+            ["/swarm.ext.v1.Claims/Write"] = Nodes | AllowedCallers.Client | AllowedCallers.JobClient,
+            ["/swarm.ext.v1.Claims/List"] = Readers,
+            ["/swarm.ext.v1.Claims/ListWork"] = Readers,
+            ["/swarm.ext.v1.Claims/ListSchedules"] = Readers,
+            ["/swarm.ext.v1.JobHistory/GetReport"] = Readers,
+            ["/swarm.ext.v1.JobHistory/ListCauses"] = Readers,
+            ["/swarm.ext.v1.JobHistory/ListJobs"] = Readers,
+            ["/swarm.ext.v1.JobHistory/GetJob"] = Readers,
+            ["/swarm.ext.v1.JobHistory/ListMatches"] = Readers,
+            ["/swarm.ext.v1.JobHistory/ListHosts"] = Readers,
+        };
 
-    // Holders and locks belong to running hosts.
+    /// <inheritdoc/>
+    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [static context => new ClaimController(context.Managers)];
+
+    /// <summary>Gets no limit, because loading or deleting millions of jobs takes thousands of turns.</summary>
+    public override int MaxBusyTurns => int.MaxValue;
+
+    /// <inheritdoc cref="LeaseRenewals.IsOfOnlyNode"/>
+    public bool IsLeaseOfOnlyNode(string leaseId) => _isOfOnlyNode(leaseId);
+
+    /// <inheritdoc/>
+    public override async Task CheckJoinAsync(CallInvoker cluster, CallOptions options, long? memoryLimit)
+    {
+        var budget = new MemoryBudget(memoryLimit);
+        if (budget is not { IsLimitedByMemory: true, Memory: { } memory })
+        {
+            return;
+        }
+
+        long bytes;
+        try
+        {
+            ListWorkResponse all = await new Api.Ext.Claims.ClaimsClient(cluster).ListWorkAsync(new(), options);
+            bytes = all.Work.Sum(static work => work.Bytes);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // SwarmKit's managers have no claims.
+            return;
+        }
+
+        if (!budget.CanHold(bytes))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"this host has too little memory to become a manager. The cluster stores {MemoryBudget.Format(bytes)} of jobs and keys, "
+                    + $"but the {MemoryBudget.Format(memory)} that .NET can use here hold only {MemoryBudget.Format(budget.Bytes)}. "
+                    + "Give this host as much memory as the other managers, or empty the queues"
+            );
+        }
+    }
+
+    /// <summary>Drops holders and locks, which belong to running hosts.</summary>
     public override Resource? ToBackup(Resource resource)
     {
         if (ClaimRecords.ReadClaim(resource) is not { } claim)
@@ -67,40 +138,34 @@ internal sealed class ClaimFeature : ManagerFeature
         return resource.WithPayload(Payloads.Pack(claim));
     }
 
+    /// <inheritdoc/>
     public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
 
+    /// <inheritdoc/>
     public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
 
+    /// <inheritdoc/>
     public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.RaiseNumbers(tx, backup);
 
-    public override void AddTo(BuiltInContext manager)
+    /// <inheritdoc/>
+    public override void Configure(FeatureContext context)
     {
-        ILogger logger = manager.CreateLogger<ClaimService>();
+        ILogger logger = context.Loggers.CreateLogger<ClaimService>();
+        IMailboxFactory mailboxes = context.Mailboxes;
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(
-            manager.Writer,
-            manager.Statuses,
-            manager.CreateVitalMailbox("leases"),
-            manager.Group.ConfirmLeadershipAsync,
-            logger
-        );
-        var service = new ClaimService(
-            manager.Writer,
-            leases,
-            manager.Statuses,
-            manager.CreateVitalMailbox("claims"),
-            manager.Group.ReadAsync,
-            logger
-        );
-        manager.Leases = leases;
-        manager.Parts.Add(leases);
-        manager.Parts.Add(service);
-        manager.LeaderServices.Add(Api.Ext.Claims.BindService(service));
-        manager.LeaderServices.Add(
-            JobHistory.BindService(
-                new JobHistoryService(service, manager.Writer, manager.CreateMailbox("job-history"), manager.Group.ReadAsync)
-            )
-        );
+        var leases = new LeaseRenewals(context.Writer, context.Managers, mailboxes.CreateVital("leases"), context.ConfirmLeadershipAsync, logger)
+        {
+            Submit = context.SubmitAsync,
+        };
+        var service = new ClaimService(context.Writer, leases, context.Managers, mailboxes.CreateVital("claims"), context.ReadAsync, logger)
+        {
+            Submit = context.SubmitAsync,
+        };
+        _isOfOnlyNode = leases.IsOfOnlyNode;
+        context.AddBackgroundWork(leases.Start, leases.DisposeAsync);
+        context.AddBackgroundWork(service.Start, service.DisposeAsync);
+        context.AddService(Api.Ext.Claims.BindService(service));
+        context.AddService(JobHistory.BindService(new JobHistoryService(service, context, mailboxes.Create("job-history"), context.ReadAsync)));
     }
 }

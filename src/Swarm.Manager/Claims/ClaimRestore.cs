@@ -47,7 +47,7 @@ internal static class ClaimRestore
 
         return ClaimRecords.ReadClaim(stored) is { } claim && ClaimRecords.ReadClaim(restored) is { } restoredClaim
             ? Merge(claim, restoredClaim)
-            : default;
+            : RestoreMerge.None;
     }
 
     /// <summary>The clock of this cluster can be behind, but its fencing tokens and positions must not.</summary>
@@ -97,17 +97,17 @@ internal static class ClaimRestore
     {
         if (stored.Job?.Arguments != restored.Job?.Arguments || stored.Job?.Result != restored.Job?.Result)
         {
-            return new RestoreMerge(Difference: $"{ClaimIds.Describe(stored)} has another argument, or a result");
+            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has another argument, or a result");
         }
 
         if (stored.Keyed is not { } key || restored.Keyed is not { } restoredKey || key.Checkpoint == restoredKey.Checkpoint)
         {
-            return default;
+            return RestoreMerge.None;
         }
 
         if (!key.Checkpoint.IsEmpty)
         {
-            return new RestoreMerge(Difference: $"{ClaimIds.Describe(stored)} has saved another checkpoint");
+            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has saved another checkpoint");
         }
 
         Claim merged = stored.WithKeyed(key.WithCheckpoint(restoredKey.Checkpoint));

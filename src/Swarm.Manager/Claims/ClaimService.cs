@@ -41,6 +41,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     )
     {
         _writer = writer;
+        Submit = writer.SubmitAsync;
         _leases = leases;
         _managers = managers;
         _read = read;
@@ -57,6 +58,9 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             }
         });
     }
+
+    /// <summary>Gets the function that runs transactions. Default: the writer's, without admission.</summary>
+    public Func<string, Action<IStoreTransaction>, CancellationToken, Task> Submit { get; init; }
 
     public void Start() => _runner.Start();
 
@@ -146,7 +150,8 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             hasWrites = claims.HasWrites;
             if (hasWrites && request.Sequence is null)
             {
-                Receipts.Add(claims.Store, context, new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } });
+                var receipt = new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } };
+                Receipts.Add(AdmittedTransaction.Unwrap(claims.Store), context, receipt);
             }
         }
     }
@@ -322,7 +327,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     }
 
     private async Task SubmitNowAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken) =>
-        await _writer.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
+        await Submit("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
 
     /// <summary>Counts a call until the result is disposed.</summary>
     /// <exception cref="SwarmException">The caller has too many calls.</exception>

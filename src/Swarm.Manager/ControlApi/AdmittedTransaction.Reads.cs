@@ -18,7 +18,12 @@ internal sealed partial class AdmittedTransaction
     public SeededRandom Random => tx.Random;
 
     public T? Get<T>(string id)
-        where T : class, IStoreObject => tx.Get<T>(id);
+        where T : class, IStoreObject
+    {
+        T? found = tx.Get<T>(id);
+        _lastRead = found as Resource;
+        return found;
+    }
 
     public T? GetByName<T>(string name)
         where T : class, IStoreObject => tx.GetByName<T>(name);

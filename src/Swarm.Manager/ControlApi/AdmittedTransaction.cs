@@ -12,8 +12,10 @@ namespace Swarm.Manager;
 /// <summary>
 /// The transaction that application code sees. Each write runs the same code as the corresponding control API call, or is rejected.
 /// </summary>
-/// <remarks>Everything that gets stored is cloned first, because the caller may keep modifying its objects.</remarks>
-internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceAdmission admission) : IStoreTransaction, IIdGenerator
+/// <remarks>Except for a feature's own resources, everything is cloned first, because the caller may keep modifying its objects.</remarks>
+internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceAdmission admission, ManagerFeature? owner = null)
+    : IStoreTransaction,
+        IIdGenerator
 {
     // Ids become file names on nodes, and the managers reserve some for their own records, so callers cannot choose them.
     private readonly HashSet<string> _unusedIds = new(StringComparer.Ordinal);
@@ -38,6 +40,11 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(o);
+        if (TryCreateOwn(o))
+        {
+            return;
+        }
+
         ControlRules.WriteId.Require(_unusedIds.Remove(o.Id), o.Id, NounOf(o));
         switch (o)
         {
@@ -68,11 +75,12 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
                 CreateNamed(config.Clone());
                 break;
             case Extension extension:
-                ResourceCommands.RequireFreeKind(o.Name);
+                ResourceCommands.RequireFreeKind(tx, admission.Kinds, o.Name);
+                ResourceCommands.RequireNoOwner(extension.Annotations);
                 CreateNamed(extension.Clone());
                 break;
             case Resource resource:
-                ResourceCommands.RequireFreeKind(resource.Kind);
+                ResourceCommands.RequireFreeKind(tx, admission.Kinds, resource.Kind);
                 ControlRules.ResourceKind.Require(tx.GetByName<Extension>(resource.Kind) is not null, resource.Kind);
                 CreateNamed(resource.Clone());
                 break;
@@ -88,6 +96,11 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(o);
+        if (TryUpdateOwn(o))
+        {
+            return;
+        }
+
         switch (o)
         {
             case Service service:
@@ -116,6 +129,12 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     public void Remove<T>(string id)
         where T : class, IStoreObject
     {
+        if (typeof(T) == typeof(Resource) && OwnsStored(id))
+        {
+            tx.Remove<T>(id);
+            return;
+        }
+
         T stored = Read<T>(tx, id);
         CheckWithFeatures(stored, changed: null);
         switch (stored)
@@ -136,11 +155,11 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
                 VolumeCommands.Remove(tx, volume, force: false);
                 break;
             case Extension extension:
-                ResourceCommands.RequireFreeKind(stored.Name);
+                ResourceCommands.RequireFreeKind(tx, admission.Kinds, stored.Name);
                 ResourceCommands.Remove(tx, extension);
                 break;
             case Resource resource:
-                ResourceCommands.Remove(tx, resource);
+                ResourceCommands.Remove(tx, admission.Kinds, resource);
                 break;
             default:
                 throw Unsupported("remove", stored);
@@ -221,7 +240,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     {
         RequireNoOtherFields(requested, stored.WithAnnotations(requested.Annotations).WithPayload(requested.Payload));
         var request = new UpdateResourceRequest { Annotations = requested.Annotations, Payload = requested.Payload };
-        Replace(stored, ResourceCommands.Update(stored, request));
+        Replace(stored, ResourceCommands.Update(tx, admission.Kinds, stored, request));
     }
 
     private void Replace(IStoreObject stored, IStoreObject changed)
@@ -232,7 +251,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
 
     private void CheckWithFeatures(IStoreObject stored, IStoreObject? changed)
     {
-        foreach (ManagerFeature feature in admission.Features)
+        foreach (BuiltInFeature feature in admission.Features)
         {
             feature.CheckRequest(tx, caller: null, stored, changed);
         }

@@ -6,13 +6,13 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>The calls with which users read and change objects, and the history of these changes.</summary>
-internal sealed class ControlApiFeature : ManagerFeature
+internal sealed class ControlApiFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind, Receipts.Kind];
 
     public override void AddTo(BuiltInContext manager)
     {
-        var options = new ControlServiceOptions { Features = manager.Options.EnabledFeatures };
+        var options = new ControlServiceOptions { Features = manager.Admission.Kinds.Features };
         var control = new ControlService(
             manager.Writer,
             manager.Issuer,

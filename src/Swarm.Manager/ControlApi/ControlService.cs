@@ -322,6 +322,7 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<CreateExtensionResponse> CreateExtension(CreateExtensionRequest request, ServerCallContext context)
     {
         SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
+        ResourceCommands.RequireNoOwner(request.Annotations);
         return WriteAsync(context, tx => Create(tx, request.Annotations.Name, id => new Extension
                 {
                     Id = id,
@@ -342,11 +343,11 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<CreateResourceResponse> CreateResource(CreateResourceRequest request, ServerCallContext context)
     {
         SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
-        ResourceCommands.RequireFreeKind(request.Kind);
         return WriteAsync(
             context,
             tx =>
             {
+                ResourceCommands.RequireFreeKind(tx, _admission.Kinds, request.Kind);
                 ControlRules.ResourceKind.Require(tx.GetByName<Extension>(request.Kind) is not null, request.Kind);
                 return Create(tx, request.Annotations.Name, id => new Resource
                 {
@@ -369,7 +370,7 @@ internal sealed class ControlService : Control.ControlBase
                 Update(
                     tx,
                     context,
-                    ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)
+                    ResourceCommands.Update(tx, _admission.Kinds, ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)
                 ),
             static (Resource o) => new UpdateResourceResponse { Resource = o },
             request.ResourceId
@@ -377,7 +378,9 @@ internal sealed class ControlService : Control.ControlBase
     }
 
     public override Task<RemoveResourceResponse> RemoveResource(RemoveResourceRequest request, ServerCallContext context) =>
-        RemoveAsync<Resource, RemoveResourceResponse>(request.ResourceId, context, ResourceCommands.Remove);
+        RemoveAsync<Resource, RemoveResourceResponse>(request.ResourceId, context, (tx, resource) =>
+            ResourceCommands.Remove(tx, _admission.Kinds, resource)
+        );
 
     public override async Task<GetVolumeResponse> GetVolume(GetVolumeRequest request, ServerCallContext context) =>
         new() { Volume = Read<Volume>(await StateAsync(context), request.VolumeId) };
@@ -436,7 +439,7 @@ internal sealed class ControlService : Control.ControlBase
 
     private void CheckWithFeatures(IStoreReader state, ServerCallContext context, IStoreObject stored, IStoreObject? changed)
     {
-        foreach (ManagerFeature feature in _options.Features)
+        foreach (BuiltInFeature feature in _admission.Features)
         {
             feature.CheckRequest(state, context.FindCaller(), stored, changed);
         }
@@ -445,7 +448,7 @@ internal sealed class ControlService : Control.ControlBase
     private Service ReadServiceForUpdate(IStoreReader state, string id, ObjectVersion? version)
     {
         Service stored = Read<Service>(state, id);
-        bool isCurrent = version is not null && _options.Features.Any(f => f.HasMadeAllChanges(state, stored, since: version.Index));
+        bool isCurrent = version is not null && _admission.Features.Any(f => f.HasMadeAllChanges(state, stored, since: version.Index));
         return isCurrent ? stored : ReadForUpdate<Service>(state, id, version);
     }
 

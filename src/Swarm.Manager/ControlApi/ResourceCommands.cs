@@ -14,21 +14,26 @@ internal static class ResourceCommands
         tx.Remove<Extension>(stored.Id);
     }
 
-    public static Resource Update(Resource stored, UpdateResourceRequest request)
+    public static Resource Update(IStoreReader state, ReservedKinds kinds, Resource stored, UpdateResourceRequest request)
     {
-        RequireFreeKind(stored.Kind);
+        RequireFreeKind(state, kinds, stored.Kind);
         ControlRules.ResourceRename.Require(request.Annotations is null || request.Annotations.Name == stored.Annotations.Name);
         Resource updated = stored.WithAnnotations(request.Annotations ?? stored.Annotations);
         updated.Payload = request.Payload ?? stored.Payload;
         return updated;
     }
 
-    public static void Remove(IStoreTransaction tx, Resource stored)
+    public static void Remove(IStoreTransaction tx, ReservedKinds kinds, Resource stored)
     {
-        RequireFreeKind(stored.Kind);
+        RequireFreeKind(tx, kinds, stored.Kind);
         tx.Remove<Resource>(stored.Id);
     }
 
     // Without its record, a client could not be revoked. With a changed lease, two nodes could do the same work.
-    public static void RequireFreeKind(string kind) => ControlRules.ResourceReserved.Require(!ReservedKinds.Contains(kind), kind);
+    public static void RequireFreeKind(IStoreReader state, ReservedKinds kinds, string kind) =>
+        ControlRules.ResourceReserved.Require(!kinds.Contains(state, kind), kind);
+
+    // A forged owner would lock the real feature out of its kind.
+    public static void RequireNoOwner(Annotations? kind) =>
+        ControlRules.ResourceReserved.Require(kind?.Labels.ContainsKey(ReservedKinds.OwnerLabel) != true, kind?.Name ?? "");
 }

@@ -5,7 +5,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>The application's own resource kinds, and their reconcilers.</summary>
-internal sealed class CustomResourceFeature : ManagerFeature
+internal sealed class CustomResourceFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [CustomResourceData.StoredKind];
 

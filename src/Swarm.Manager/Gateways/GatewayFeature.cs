@@ -10,7 +10,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Publishes services by host name and path, and gets their certificates. <see cref="LabelReader"/> reads the labels.</summary>
-internal sealed class GatewayFeature : ManagerFeature
+internal sealed class GatewayFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [HostRecords.Kind];
 

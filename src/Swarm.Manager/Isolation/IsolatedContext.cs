@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The context for one run of an application's controller. Admits its writes, and tracks its timers.</summary>
-internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission admission, HashSet<string> timers)
+internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission admission, HashSet<string> timers, ManagerFeature? owner)
     : IControllerContext,
         IControllerInitContext
 {
@@ -47,7 +47,7 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
         {
             IsFull = !inner.TryUpdate(tx =>
             {
-                var admitted = new AdmittedTransaction(tx, admission);
+                var admitted = new AdmittedTransaction(tx, admission, owner);
                 isInCallback = true;
                 update(admitted);
                 isInCallback = false;

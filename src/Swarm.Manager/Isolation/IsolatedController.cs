@@ -21,6 +21,8 @@ internal sealed class IsolatedController : IController, IDisposable
     private readonly ServiceAdmission _admission;
     private readonly ExtensionFaults _faults;
     private readonly HashSet<string> _timers = new(StringComparer.Ordinal);
+    private readonly ManagerFeature? _owner;
+    private readonly int _maxBusyTurns;
     private readonly string _title;
     private IController? _instance;
 
@@ -32,11 +34,13 @@ internal sealed class IsolatedController : IController, IDisposable
     private int _failures;
     private int _busyTurns;
 
-    public IsolatedController(Func<IController> create, int position, ServiceAdmission admission, ExtensionFaults faults)
+    public IsolatedController(Func<IController> create, int position, ServiceAdmission admission, ExtensionFaults faults, ManagerFeature? owner = null)
     {
         _create = create;
         _admission = admission;
         _faults = faults;
+        _owner = owner;
+        _maxBusyTurns = owner?.MaxBusyTurns ?? MaxBusyTurns;
         string? name = null;
         try
         {
@@ -49,14 +53,29 @@ internal sealed class IsolatedController : IController, IDisposable
         }
 
         Name = name ?? _instance?.GetType().Name ?? $"custom-{position}";
-        _title = $"controller '{Name}'";
+        _title = owner is null ? $"controller '{Name}'" : $"controller '{Name}' of feature '{owner.Name}'";
     }
 
     public string Name { get; }
 
+    /// <summary>Gets the instance, or null while its derived data cannot be trusted.</summary>
+    public IController? Running => _isInitialized && _error is null ? _instance : null;
+
     public void Initialize(IControllerInitContext context)
     {
-        // The first Reconcile initializes the instance, the same way as after a failure.
+        // Commands run before the first Reconcile. After a clock step, a controller must be able to tell their writes from older ones.
+        if (_error is null && context is IControllerContext turn)
+        {
+            try
+            {
+                _instance!.Initialize(new IsolatedContext(turn, _admission, _timers, _owner));
+                _isInitialized = true;
+            }
+            catch (Exception e)
+            {
+                _error = e;
+            }
+        }
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -82,7 +101,7 @@ internal sealed class IsolatedController : IController, IDisposable
             return false;
         }
 
-        var isolated = new IsolatedContext(context, _admission, _timers) { DueTimers = _isInitialized ? context.DueTimers : [] };
+        var isolated = new IsolatedContext(context, _admission, _timers, _owner) { DueTimers = _isInitialized ? context.DueTimers : [] };
         _timers.ExceptWith(isolated.DueTimers);
         bool isBusy = false;
         try
@@ -128,7 +147,7 @@ internal sealed class IsolatedController : IController, IDisposable
 
         context.CanWrite = true;
         _busyTurns = ReconcileOnce(context) ? _busyTurns + 1 : 0;
-        if (_busyTurns < MaxBusyTurns || _error is not null)
+        if (_busyTurns < _maxBusyTurns || _error is not null)
         {
             return _busyTurns > 0;
         }
@@ -140,7 +159,7 @@ internal sealed class IsolatedController : IController, IDisposable
         if (ReconcileOnce(context))
         {
             throw new InvalidOperationException(
-                $"The controller did not become idle in {MaxBusyTurns} turns. When the state is as desired, Reconcile must write nothing, "
+                $"The controller did not become idle in {_maxBusyTurns} turns. When the state is as desired, Reconcile must write nothing, "
                     + "set only future timers and return false."
             );
         }

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Keeps tasks on the nodes that have their local volumes. <see cref="OrchestrationControllers"/> runs its controller.</summary>
-internal sealed class LocalDataFeature : ManagerFeature
+internal sealed class LocalDataFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [DataLocationRecords.Kind];
 

@@ -4,7 +4,7 @@ using Swarm.Api;
 namespace Swarm.Manager;
 
 /// <summary>Passes the logs of tasks from the nodes to the clients.</summary>
-internal sealed class LogFeature : ManagerFeature
+internal sealed class LogFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

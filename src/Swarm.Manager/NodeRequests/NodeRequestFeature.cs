@@ -3,7 +3,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Requests of clients that nodes execute: programs in tasks, measurements and images.</summary>
-internal sealed class NodeRequestFeature : ManagerFeature
+internal sealed class NodeRequestFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

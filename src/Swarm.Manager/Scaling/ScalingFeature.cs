@@ -9,7 +9,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Chooses the number of replicas of a service from its load. <see cref="ScalingSettings"/> reads the labels.</summary>
-internal sealed class ScalingFeature : ManagerFeature
+internal sealed class ScalingFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScalingRecords.Kind];
 

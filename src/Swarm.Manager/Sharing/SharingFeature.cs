@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Manager;
 
 /// <summary>Data of which each host of an application has a copy: the keys of Data Protection, and shared configs.</summary>
-internal sealed class SharingFeature : ManagerFeature
+internal sealed class SharingFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Manager;
 
 /// <summary>Creates, attaches and deletes cluster volumes with their storage plugins.</summary>
-internal sealed class VolumeFeature : ManagerFeature
+internal sealed class VolumeFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Streams of changes for clients.</summary>
-internal sealed class WatchFeature : ManagerFeature
+internal sealed class WatchFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {

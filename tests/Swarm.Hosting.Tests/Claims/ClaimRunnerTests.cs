@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
@@ -76,7 +77,8 @@ public sealed class ClaimRunnerTests
         var credentials = new NodeCredentialsSource(ca.IssueCredentials("node1", NodeRole.Manager, "c1", TimeSpan.FromDays(90), loop.Now));
         SimulatedHost host = loop.AddHost("node1");
         InMemoryHost network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer }).AddHost(host.Name, host.Create("rpc"));
-        network.Listen("node1:4242", services, credentials, host.Create("server"));
+        var listen = new InMemoryListenOptions { Roles = new FeatureRoles(SwarmManager.DefaultFeatures).Of };
+        network.Listen("node1:4242", services, credentials, host.Create("server"), listen);
         IRpcConnector connector = network.CreateConnector(RpcTrust.Mutual(credentials));
         return LeaderOnlyRunner.Start(
             ["invoices"],

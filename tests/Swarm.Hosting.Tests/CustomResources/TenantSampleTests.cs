@@ -58,7 +58,7 @@ public sealed class TenantSampleTests
     {
         using ReconcilerWorld source = Start(managers: 1);
         Provision(source, "acme");
-        Assert.Equal(source.Find(TenantReconciler.Kind, "acme")!.Id, BackupContent.GetInRestoreOrder(source.State).Last().Id);
+        Assert.Equal(source.Find(TenantReconciler.Kind, "acme")!.Id, BackupContent.GetInRestoreOrder(source.State, source.Leader.Node.Manager!.Kinds).Last().Id);
         List<BackupPart> backup = source.Call(SaveAsync);
         using ReconcilerWorld target = Start(managers: 1, seed: 2);
 
@@ -85,7 +85,7 @@ public sealed class TenantSampleTests
         world.RunFor(5);
     }
 
-    private static async Task<List<BackupPart>> SaveAsync(SwarmClient client)
+    internal static async Task<List<BackupPart>> SaveAsync(SwarmClient client)
     {
         using AsyncServerStreamingCall<BackupPart> call = new Backup.BackupClient(client.Invoker).Save(new());
         List<BackupPart> parts = [];
@@ -97,7 +97,7 @@ public sealed class TenantSampleTests
         return parts;
     }
 
-    private static async Task RestoreAsync(SwarmClient client, List<BackupPart> parts)
+    internal static async Task RestoreAsync(SwarmClient client, List<BackupPart> parts)
     {
         using AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = new Backup.BackupClient(client.Invoker).Restore();
         await call.RequestStream.WriteAsync(new RestoreRequest { Settings = new RestoreSettings() });

@@ -217,8 +217,8 @@ public sealed class KeyedWorkTests : IDisposable
                 backup.Add(call.ResponseStream.Current);
             }
         });
-        backup.Complete();
         var admission = new ServiceAdmission(SwarmManager.DefaultFeatures, new ManagerStatusList());
+        backup.Complete(admission.Kinds);
         other.Call(0, c => new RestoreRun(c.Node.Manager!.Writer, admission, backup, merge: false, 1024 * 1024).ExecuteAsync(other.State));
         other.RunFor(1);
 

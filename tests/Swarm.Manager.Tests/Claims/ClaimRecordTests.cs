@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 

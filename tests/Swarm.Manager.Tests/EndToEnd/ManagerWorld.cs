@@ -43,7 +43,7 @@ internal sealed class ManagerWorld
             new SwarmManagerOptions
             {
                 AdvertiseAddress = Address,
-                EnabledFeatures = features ?? SwarmManager.DefaultFeatures,
+                EnabledFeatures = features,
 
                 Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             },
@@ -57,6 +57,7 @@ internal sealed class ManagerWorld
         );
 
         var listen = new InMemoryListenOptions { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
+        listen.Roles = Manager.GetAllowedCallers;
         host.Listen(Address, Manager.RemoteServices, credentials, Mailbox, listen);
         host.Listen("local", Manager.LocalServices, credentials, Mailbox, new InMemoryListenOptions { IsLocal = true });
         Local = host.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager);

@@ -387,7 +387,8 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         Start();
         await using var restored = new World();
         restored.AddNode("new-2");
-        foreach (IStoreObject o in BackupContent.GetObjects(_world.View).Where(static o => o is Extension or Resource))
+        ReservedKinds kinds = World.Admission.Kinds;
+        foreach (IStoreObject o in BackupContent.GetObjects(_world.View, kinds).Where(static o => o is Extension or Resource))
         {
             restored.Do(tx => RestoreObjects.Create(tx, o));
         }

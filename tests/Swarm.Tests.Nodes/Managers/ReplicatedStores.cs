@@ -250,7 +250,8 @@ internal sealed class ReplicatedStores
                     .. group._services(this).Select(Forwarding.Wrap),
                 ],
                 credentials,
-                rpc
+                rpc,
+                new InMemoryListenOptions { Roles = new FeatureRoles(SwarmManager.DefaultFeatures).Of }
             );
             leases.Start();
             claims.Start();

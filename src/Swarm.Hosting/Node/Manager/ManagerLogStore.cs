@@ -122,7 +122,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         await using var joining = new JoiningManager(context.CreateConnector(), context.Dependencies.Mailboxes.Create("joining"))
         {
-            Space = MemoryBudget.Of(context.Dependencies.Mailboxes),
+            Options = context.Dependencies.Manager,
+            MemoryLimit = MemoryBudget.Of(context.Dependencies.Mailboxes).Memory,
         };
         var serve = new RpcServerOptions
         {

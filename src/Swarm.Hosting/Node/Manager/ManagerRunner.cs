@@ -300,6 +300,7 @@ internal sealed class ManagerRunner(
             ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
             LocalServices = manager.LocalServices,
+            Roles = manager.GetAllowedCallers,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,

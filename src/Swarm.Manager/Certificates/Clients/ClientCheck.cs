@@ -40,6 +40,16 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         return continuation(requestStream, responseStream, context);
     }
 
+    public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requestStream,
+        ServerCallContext context,
+        ClientStreamingServerMethod<TRequest, TResponse> continuation
+    )
+    {
+        Check(context.GetCaller());
+        return continuation(requestStream, context);
+    }
+
     // Watches also run on other managers. The state of these managers can be too old to know a new client.
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,

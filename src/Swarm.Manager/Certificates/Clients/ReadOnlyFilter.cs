@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// only read. With a join token, such a client could add a manager. With the credentials, it could replace the images of services.
 /// Thread-safe.
 /// </summary>
-internal sealed class ReadOnlyFilter : Interceptor
+internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request,
@@ -28,11 +28,11 @@ internal sealed class ReadOnlyFilter : Interceptor
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
         ServerStreamingServerMethod<TRequest, TResponse> continuation
-    ) => continuation(request, IsReadOnly(context) ? new FilteredWriter<TResponse>(responseStream) : responseStream, context);
+    ) => continuation(request, IsReadOnly(context) ? new FilteredWriter<TResponse>(this, responseStream) : responseStream, context);
 
     private static bool IsReadOnly(ServerCallContext context) => context.GetCaller().Role == CallerRole.ReadOnlyClient;
 
-    private static async Task<T> FilterAsync<T>(Task<T> call)
+    private async Task<T> FilterAsync<T>(Task<T> call)
     {
         T response = await call;
         Filter(response);
@@ -40,7 +40,7 @@ internal sealed class ReadOnlyFilter : Interceptor
     }
 
     // The services create a new response for each call. Only the objects in it can belong to the store, so replace them with copies.
-    private static void Filter<T>(T response)
+    private void Filter<T>(T response)
     {
         switch (response)
         {
@@ -63,10 +63,10 @@ internal sealed class ReadOnlyFilter : Interceptor
                 ReplaceAll(many.Tasks, WithoutCredentials);
                 break;
             case GetResourceResponse one:
-                one.Resource = ReservedKinds.WithoutPrivateData(one.Resource);
+                one.Resource = WithoutPrivateData(one.Resource);
                 break;
             case ListResourcesResponse many:
-                ReplaceAll(many.Resources, ReservedKinds.WithoutPrivateData);
+                ReplaceAll(many.Resources, WithoutPrivateData);
                 break;
             case WatchMessage watch:
                 foreach (WatchMessage.Types.Event change in watch.Events)
@@ -79,7 +79,7 @@ internal sealed class ReadOnlyFilter : Interceptor
         }
     }
 
-    private static void FilterObject(Api.Objects.Object? o)
+    private void FilterObject(Api.Objects.Object? o)
     {
         if (o?.Cluster is { } cluster)
         {
@@ -95,9 +95,11 @@ internal sealed class ReadOnlyFilter : Interceptor
         }
         else if (o?.Resource is { } resource)
         {
-            o.Resource = ReservedKinds.WithoutPrivateData(resource);
+            o.Resource = WithoutPrivateData(resource);
         }
     }
+
+    private Resource WithoutPrivateData(Resource resource) => manager.Kinds.WithoutPrivateData(manager.Writer.Committed, resource);
 
     private static void ReplaceAll<T>(RepeatedField<T> objects, Func<T, T> replace)
     {
@@ -117,7 +119,7 @@ internal sealed class ReadOnlyFilter : Interceptor
 
     private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(SpecForm.WithoutPullOptions(task.Spec));
 
-    private sealed class FilteredWriter<T>(IServerStreamWriter<T> inner) : IServerStreamWriter<T>
+    private sealed class FilteredWriter<T>(ReadOnlyFilter filter, IServerStreamWriter<T> inner) : IServerStreamWriter<T>
     {
         public WriteOptions? WriteOptions
         {
@@ -127,13 +129,13 @@ internal sealed class ReadOnlyFilter : Interceptor
 
         public Task WriteAsync(T message)
         {
-            Filter(message);
+            filter.Filter(message);
             return inner.WriteAsync(message);
         }
 
         public Task WriteAsync(T message, CancellationToken cancellationToken)
         {
-            Filter(message);
+            filter.Filter(message);
             return inner.WriteAsync(message, cancellationToken);
         }
     }

@@ -22,7 +22,7 @@ internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerSe
         var methods = new MethodList();
         service.BindService(methods);
         return methods.Names.Select(MethodRoles.Of).Any(NeedsRules)
-            ? service.With(new ClientCheck(manager), new ReadOnlyFilter())
+            ? service.With(new ClientCheck(manager), new ReadOnlyFilter(manager))
             : service;
     }
 

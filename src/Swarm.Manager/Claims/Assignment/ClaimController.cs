@@ -28,6 +28,7 @@ internal sealed partial class ClaimController : IController
     private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
 
     private readonly KeySpreading _spreading = new();
+    private readonly Queue<(Api.IStoreObject Subject, Exception Error)> _unreadable = new();
     private readonly ClaimIndex _index;
     private readonly SuspectReplicas _replicas;
     private readonly ManagerStatusList _managers;
@@ -52,11 +53,37 @@ internal sealed partial class ClaimController : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        _index.OnChanged(change, head);
-        _replicas.OnChanged(change);
+        try
+        {
+            _index.OnChanged(change, head);
+            _replicas.OnChanged(change);
+        }
+        catch (Exception e)
+        {
+            _unreadable.Enqueue((change.Subject, e));
+        }
     }
 
+    // An escaping exception restarts the controller, which would hit the same record again and hold up every queue.
     public bool Reconcile(IControllerContext context)
+    {
+        while (_unreadable.TryDequeue(out var skipped))
+        {
+            _ = context.TrySkip(skipped.Subject, skipped.Error);
+        }
+
+        try
+        {
+            return RunTurn(context);
+        }
+        catch (SwarmException e)
+        {
+            context.ReportError(e);
+            return false;
+        }
+    }
+
+    private bool RunTurn(IControllerContext context)
     {
         foreach (string timer in context.DueTimers)
         {

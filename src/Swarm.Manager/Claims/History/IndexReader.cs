@@ -6,7 +6,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Reads the index of <see cref="ClaimController"/> between two of its turns. Thread-safe.</summary>
-internal sealed class IndexReader(StoreWriter writer, TimeProvider time)
+internal sealed class IndexReader(FeatureContext feature, TimeProvider time)
 {
     private static readonly TimeSpan LoadCheckInterval = TimeSpan.FromMilliseconds(100);
 
@@ -17,9 +17,8 @@ internal sealed class IndexReader(StoreWriter writer, TimeProvider time)
     {
         while (true)
         {
-            T? result = await writer.InspectAsync<ClaimController, T?>(
-                (controller, head) =>
-                    (controller ?? throw LeaderErrors.NotLeader()).Index is { IsLoaded: true } index ? read(index, head) : null
+            T? result = await feature.InspectAsync<ClaimController, T?>(
+                (controller, head) => controller.Index is { IsLoaded: true } index ? read(index, head) : null
             );
             if (result is not null)
             {

@@ -16,12 +16,12 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service that says what queues do and have done. Only the leader executes it. Thread-safe.</summary>
 /// <param name="claims">Knows the progress of jobs, and limits the calls.</param>
-/// <param name="writer">The writer of the store.</param>
+/// <param name="feature">Provides the clock and the controller.</param>
 /// <param name="mailbox">Runs all searches. So they use at most one thread, and delay no write.</param>
 /// <param name="read">Gets a state that is not out of date.</param>
 internal sealed class JobHistoryService(
     ClaimService claims,
-    StoreWriter writer,
+    FeatureContext feature,
     Mailbox mailbox,
     Func<CancellationToken, Task<StoreView>> read
 ) : JobHistory.JobHistoryBase
@@ -29,9 +29,9 @@ internal sealed class JobHistoryService(
     private const int MaxOffset = 10_000;
     private const int ShortList = 10;
 
-    private readonly IndexReader _index = new(writer, mailbox.Time);
+    private readonly IndexReader _index = new(feature, mailbox.Time);
 
-    private DateTimeOffset Now => writer.Clock.GetUtcNow();
+    private DateTimeOffset Now => feature.Time.GetUtcNow();
 
     public override Task<JobReport> GetReport(GetJobReportRequest request, ServerCallContext context) =>
         RunAsync(context, async (state, search) =>

@@ -45,10 +45,14 @@ internal sealed class LeaseRenewals : IStartable
     )
     {
         _writer = writer;
+        Submit = writer.SubmitAsync;
         _managers = managers;
         _confirm = confirm;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
     }
+
+    /// <summary>Gets the function that runs transactions. Default: the writer's, without admission.</summary>
+    public Func<string, Action<IStoreTransaction>, CancellationToken, Task> Submit { get; init; }
 
     public void Start() => _runner.Start();
 
@@ -115,14 +119,14 @@ internal sealed class LeaseRenewals : IStartable
 
         if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)
         {
-            await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
+            await Submit(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
         }
 
         HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
         _ownLeaseId = _machine.OwnLeaseId;
         if (lease is not null && request.Release)
         {
-            await _writer.SubmitAsync(
+            await Submit(
                 WriteName,
                 tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
                 cancellationToken
@@ -178,9 +182,9 @@ internal sealed class LeaseRenewals : IStartable
         if (!isWaiting && !wanted.Equals(lease))
         {
             _changing[lease.Id] = wanted;
-            _runner.Post(
+            _runner.Run(
                 WriteName,
-                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
+                () => Submit(WriteName, tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), _runner.Stopping),
                 (_, _) => _changing.Remove(lease.Id)
             );
         }
@@ -189,7 +193,7 @@ internal sealed class LeaseRenewals : IStartable
     private void End(LeaseExpiryMachine.EndLease expired)
     {
         ulong term = _runner.Term;
-        _runner.Post(WriteName, Write, static (_, _) => { });
+        _runner.Run(WriteName, () => Submit(WriteName, Write, _runner.Stopping), static (_, _) => { });
 
         void Write(IStoreTransaction tx)
         {

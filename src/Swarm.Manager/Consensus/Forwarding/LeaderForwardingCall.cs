@@ -189,6 +189,16 @@ internal sealed class LeaderForwardingCall
     /// <summary>Converts an error of the leader to the error of this call.</summary>
     private RpcException ToCallError(RpcException error)
     {
+        if (
+            error.StatusCode == StatusCode.Unimplemented
+            && error.Trailers.Get(RpcErrors.CodeTrailer) is null
+            && MethodRoles.Of(_context.Method) == AllowedCallers.None
+        )
+        {
+            string message = $"the leader does not serve {_context.Method}. Add its feature to every manager";
+            return RpcErrors.ToRpcException(new SwarmException(SwarmErrorCode.Unimplemented, message));
+        }
+
         // If the leader has rejected this manager, the caller must not think that its own node was removed.
         SwarmErrorCode code = RpcErrors.ToErrorCode(error.StatusCode);
         return

@@ -44,8 +44,11 @@ public sealed class JoiningManager : IAsyncDisposable
         ];
     }
 
-    /// <summary>Gets the space of this manager. It does not join a cluster whose claims would use up its memory.</summary>
-    public MemoryBudget Space { get; init; }
+    /// <summary>Gets the options of the future manager, whose features can veto the join.</summary>
+    public SwarmManagerOptions Options { get; init; } = new();
+
+    /// <summary>Gets the bytes available to this process, or null if unknown.</summary>
+    public long? MemoryLimit { get; init; }
 
     /// <summary>The gRPC services that other managers call during the join.</summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; }
@@ -87,7 +90,11 @@ public sealed class JoiningManager : IAsyncDisposable
                 CreateCallOptions(timeout, cancellationToken)
             );
             await RequirePromotionAsync(connection, nodeId, CreateCallOptions(timeout, cancellationToken));
-            await RequireMemoryAsync(connection, CreateCallOptions(timeout, cancellationToken));
+            foreach (ManagerFeature feature in Options.CreateFeatures())
+            {
+                await feature.CheckJoinAsync(connection.Invoker, CreateCallOptions(timeout, cancellationToken), MemoryLimit);
+            }
+
             isJoining = true;
             JoinResponse joined = await new RaftMembership.RaftMembershipClient(connection.Invoker).JoinAsync(
                 new JoinRequest { Addr = ownAddress },
@@ -132,36 +139,6 @@ public sealed class JoiningManager : IAsyncDisposable
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first"
-            );
-        }
-    }
-
-    private async Task RequireMemoryAsync(IRpcConnection connection, CallOptions options)
-    {
-        if (Space is not { IsLimitedByMemory: true, Memory: { } memory })
-        {
-            return;
-        }
-
-        long bytes;
-        try
-        {
-            Api.Ext.ListWorkResponse all = await new Api.Ext.Claims.ClaimsClient(connection.Invoker).ListWorkAsync(new(), options);
-            bytes = all.Work.Sum(static work => work.Bytes);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            // SwarmKit's managers have no claims.
-            return;
-        }
-
-        if (!Space.CanHold(bytes))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"this host has too little memory to become a manager. The cluster stores {MemoryBudget.Format(bytes)} of jobs and keys, "
-                    + $"but the {MemoryBudget.Format(memory)} that .NET can use here hold only {MemoryBudget.Format(Space.Bytes)}. "
-                    + "Give this host as much memory as the other managers, or empty the queues"
             );
         }
     }

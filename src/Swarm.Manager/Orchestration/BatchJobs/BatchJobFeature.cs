@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Planned runs of batch jobs.</summary>
-internal sealed class BatchJobFeature : ManagerFeature
+internal sealed class BatchJobFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScheduleRecords.Kind];
 }

@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Moves running tasks to other nodes on request.</summary>
-internal sealed class RebalanceFeature : ManagerFeature
+internal sealed class RebalanceFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [RebalanceRequests.Kind];
 

@@ -22,7 +22,7 @@ public sealed class ControlSocketTests : IDisposable
     {
         await using RpcServer server = await ServeAsync();
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
-        foreach (string method in MethodRoles.All.Keys)
+        foreach (string method in TlsCluster.Roles.All.Keys)
         {
             Assert.Equal("Manager|manager1|True||", await TlsCluster.CallAsync(connection, method));
         }
@@ -99,7 +99,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Contains("is in use", e.Message, StringComparison.Ordinal);
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
-        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()), StringComparison.Ordinal);
+        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.True(File.Exists(SocketPath));
         await using RpcServer server = await ServeAsync();
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
-        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()), StringComparison.Ordinal);
+        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -201,7 +201,7 @@ public sealed class ControlSocketTests : IDisposable
             {
                 Assert.StartsWith(
                     "Manager|",
-                    await TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()),
+                    await TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()),
                     StringComparison.Ordinal
                 );
             }
@@ -237,7 +237,7 @@ public sealed class ControlSocketTests : IDisposable
     public async Task Connect_NoSocket_IsUnavailableWithOneLine()
     {
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
-        var e = await Assert.ThrowsAsync<Grpc.Core.RpcException>(() => TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()));
+        var e = await Assert.ThrowsAsync<Grpc.Core.RpcException>(() => TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()));
         SwarmException error = RpcErrors.ToSwarmException(e);
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
         Assert.Contains(SocketPath, error.Message, StringComparison.Ordinal);
@@ -273,7 +273,7 @@ public sealed class ControlSocketTests : IDisposable
         }
 
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
-        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()), StringComparison.Ordinal);
+        Assert.StartsWith("Manager|", await TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()), StringComparison.Ordinal);
     }
 
     private void LeaveStale()

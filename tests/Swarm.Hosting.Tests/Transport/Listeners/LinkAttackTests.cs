@@ -30,7 +30,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         ServerServiceDefinition.Builder services = ServerServiceDefinition.CreateBuilder();
-        foreach (string method in MethodRoles.All.Keys)
+        foreach (string method in TlsCluster.Roles.All.Keys)
         {
             services.AddMethod(TlsCluster.MethodOf(method), ServeAsync);
         }
@@ -129,7 +129,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         using RawLink link = await ConnectAsync(id, role);
         uint number = 0;
 
-        foreach (string method in MethodRoles.All.Keys)
+        foreach (string method in TlsCluster.Roles.All.Keys)
         {
             foreach (Metadata? headers in (Metadata?[])[null, forged])
             {

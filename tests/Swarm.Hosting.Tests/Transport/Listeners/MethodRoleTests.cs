@@ -17,13 +17,13 @@ public class MethodRoleTests : IAsyncLifetime
         _server = await _cluster.ServeAsync(static o =>
         {
             o.IsBlacklisted = static id => id == "removed";
-            o.AnonymousCallers.MaxRejectedCalls = MethodRoles.All.Count;
+            o.AnonymousCallers.MaxRejectedCalls = TlsCluster.Roles.All.Count;
         });
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() => Assert.Equal(10, MethodRoles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(9, TlsCluster.Roles.All.Values.Distinct().Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>
@@ -90,7 +90,7 @@ public class MethodRoleTests : IAsyncLifetime
     {
         ClientCredentials expired = _cluster.IssueClient("alice", now: DateTimeOffset.UtcNow.AddDays(-2));
         await using IRpcConnection connection = Connect(_server, RpcTrust.Client(expired));
-        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()));
+        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, TlsCluster.Roles.All.Keys.First()));
         SwarmException error = RpcErrors.ToSwarmException(e);
         Assert.Equal(SwarmErrorCode.Unauthenticated, error.Code);
         Assert.Contains("rejected this client's certificate", error.Message, StringComparison.Ordinal);
@@ -115,7 +115,7 @@ public class MethodRoleTests : IAsyncLifetime
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.WorkerClientRole = _ => role);
         await using IRpcConnection connection = Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
-        foreach ((string method, AllowedCallers allowed) in MethodRoles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
+        foreach ((string method, AllowedCallers allowed) in TlsCluster.Roles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
         {
             if (allowed.HasFlag(AllowedCallers.Worker) || (allowed.HasFlag(client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)))
             {
@@ -150,7 +150,7 @@ public class MethodRoleTests : IAsyncLifetime
     private async Task CheckAsync(RpcTrust trust, Func<AllowedCallers, bool> allows, string caller, string reason = "")
     {
         await using IRpcConnection connection = Connect(_server, trust);
-        foreach ((string method, AllowedCallers allowed) in MethodRoles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
+        foreach ((string method, AllowedCallers allowed) in TlsCluster.Roles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
         {
             if (allows(allowed))
             {
@@ -168,8 +168,8 @@ public class MethodRoleTests : IAsyncLifetime
 
     private async Task CheckRejectedAsync(NodeCredentials credentials)
     {
-        int methods = TestSeeds.IsQuickRun ? 3 : MethodRoles.All.Count;
-        foreach (string method in MethodRoles.All.Keys.Order(StringComparer.Ordinal).Take(methods))
+        int methods = TestSeeds.IsQuickRun ? 3 : TlsCluster.Roles.All.Count;
+        foreach (string method in TlsCluster.Roles.All.Keys.Order(StringComparer.Ordinal).Take(methods))
         {
             // Use a new connection for each method. The rejection must not depend on the method or on earlier calls.
             await using IRpcConnection connection = Connect(_server, With(credentials));

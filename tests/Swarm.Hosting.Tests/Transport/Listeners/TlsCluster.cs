@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -65,13 +66,15 @@ internal sealed class TlsCluster
         );
     }
 
+    internal static FeatureRoles Roles { get; } = new(SwarmManager.DefaultFeatures);
+
     /// <summary>
     /// Creates a service for each service definition of the API. Each method returns the role, the id and the address of its caller.
     /// </summary>
     public static IReadOnlyList<ServerServiceDefinition> Services(Func<string, bool>? desired = null)
     {
         ServerServiceDefinition.Builder builder = ServerServiceDefinition.CreateBuilder();
-        foreach (string method in MethodRoles.All.Keys.Where(desired ?? (static _ => true)))
+        foreach (string method in Roles.All.Keys.Where(desired ?? (static _ => true)))
         {
             builder.AddMethod(
                 MethodOf(method),
@@ -117,6 +120,7 @@ internal sealed class TlsCluster
         {
             RemoteAddress = "127.0.0.1:0",
             RemoteServices = Services(),
+            Roles = Roles.Of,
             StopGracePeriod = TimeSpan.Zero,
             HandshakeTimeout = TestLimits.Hang,
         };

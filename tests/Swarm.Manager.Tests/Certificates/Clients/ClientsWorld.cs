@@ -48,7 +48,7 @@ internal sealed class ClientsWorld
                 Manager.Manager.RemoteServices,
                 new NodeCredentialsSource(Manager.Bootstrap.Node),
                 Manager.Mailbox,
-                new InMemoryListenOptions { WorkerClientRole = static _ => CallerRole.Client }
+                new InMemoryListenOptions { Roles = Manager.Manager.GetAllowedCallers, WorkerClientRole = static _ => CallerRole.Client }
             );
         return Address;
     }

@@ -90,7 +90,7 @@ public sealed class SecuredServicesTests
 
         private void Call(IMethod method, Func<ServerCallContext, Task> call)
         {
-            if (select(MethodRoles.Of(method.FullName)))
+            if (select(world.Manager.GetAllowedCallers(method.FullName)))
             {
                 var context = new TestCallContext(CancellationToken.None);
                 context.SetCaller(new CallerIdentity(CallerRole.Client, "unknown", "cluster", IsLocal: false));

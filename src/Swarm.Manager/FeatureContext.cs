@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>A <see cref="ManagerFeature"/>'s access to its manager. Valid until that manager stops. Thread-safe.</summary>
+public sealed class FeatureContext
+{
+    private const int MaxProblemLength = 500;
+
+    private readonly BuiltInContext _manager;
+    private readonly ManagerFeature _feature;
+    private readonly string _title;
+
+    // Used only in the store's mailbox.
+    private readonly IsolatedController?[] _controllers;
+    private volatile Failure? _lastFailure;
+    private volatile bool _isConfigured;
+
+    internal FeatureContext(BuiltInContext manager, ManagerFeature feature)
+    {
+        _manager = manager;
+        _feature = feature;
+        _title = $"feature '{feature.Name}'";
+        _controllers = new IsolatedController?[feature.Controllers.Count];
+    }
+
+    /// <summary>Gets the cluster's managers and their status.</summary>
+    public ManagerStatusList Managers => _manager.Statuses;
+
+    /// <summary>Gets the factory for mailboxes, which also run in simulations. An unhandled exception in one stops the node.</summary>
+    public IMailboxFactory Mailboxes => _manager.Mailboxes;
+
+    /// <summary>Gets the manager's logger factory.</summary>
+    public ILoggerFactory Loggers => _manager.Loggers;
+
+    /// <summary>Gets the clock that transactions and controllers see.</summary>
+    public TimeProvider Time => Writer.Clock;
+
+    /// <summary>Gets the feed of committed changes.</summary>
+    public ChangeFeed Feed => Writer.Feed;
+
+    /// <summary>Gets the current leadership term, or 0 if this manager is not the leader.</summary>
+    public ulong LeadingTerm => Writer.LeadingTerm;
+
+    /// <summary>Gets the writer, for <see cref="LeaderMachineRunner"/>. Its commands bypass admission.</summary>
+    internal StoreWriter Writer => _manager.Writer;
+
+    /// <summary>Gets the health line for a recent handler failure. It expires, because the method may never be called again.</summary>
+    internal string? RecentFailure =>
+        _lastFailure is { } failure && _manager.Time.GetElapsedTime(failure.Timestamp) < ExtensionFaults.MaxRetryDelay
+            ? failure.Problem
+            : null;
+
+    /// <summary>Serves a gRPC service to the callers in <see cref="ManagerFeature.Roles"/>. Handlers must not block.</summary>
+    /// <param name="service">The service. Methods named <c>Get…</c> or <c>List…</c> are retried, so they must be idempotent.</param>
+    /// <param name="forwardToLeader">True to run calls on the leader; false to run them on the manager that receives them.</param>
+    /// <exception cref="ArgumentException">The service belongs to Swarm or another feature.</exception>
+    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    public void AddService(ServerServiceDefinition service, bool forwardToLeader = true)
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        RequireConfiguring();
+        var binder = new FeatureBinder(_feature, _manager.Roles, ReportFailure);
+        service.BindService(binder);
+        (forwardToLeader ? _manager.LeaderServices : _manager.OwnServices).Add(binder.Build());
+    }
+
+    /// <summary>Adds work that starts and stops with the manager, whether or not it leads.</summary>
+    /// <param name="start">Starts the work and returns immediately. An exception fails the manager's start.</param>
+    /// <param name="stop">Stops the work. Called even if it never started. An exception is logged.</param>
+    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    public void AddBackgroundWork(Action start, Func<ValueTask> stop)
+    {
+        ArgumentNullException.ThrowIfNull(start);
+        ArgumentNullException.ThrowIfNull(stop);
+        RequireConfiguring();
+        _manager.Parts.Add(start, StopAsync);
+
+        async ValueTask StopAsync()
+        {
+            try
+            {
+                await stop();
+            }
+            catch (Exception e)
+            {
+                ReportFailure("shutdown", e);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="SwarmManager.ReadAsync"/>
+    public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _manager.Group.ReadAsync(cancellationToken);
+
+    /// <summary>Runs a transaction on the leader, and waits until it is committed.</summary>
+    /// <param name="name">A short name for logs and traces.</param>
+    /// <param name="update">
+    /// May run twice, and must not block. Resources of the feature's own kinds are stored without being copied, so do not modify them
+    /// afterward. All other writes follow the control API's rules.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. The change may still be committed.</param>
+    /// <exception cref="SwarmException">
+    /// A write was rejected, this manager is not the leader, or leadership was lost with the outcome unknown. If a handler lets
+    /// <see cref="SwarmErrorCode.NotLeader"/> escape, the whole call is retried on the new leader.
+    /// </exception>
+    public Task SubmitAsync(string name, Action<IStoreTransaction> update, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return Writer.SubmitAsync(name, tx => update(new AdmittedTransaction(tx, _manager.Admission, _feature)), cancellationToken);
+    }
+
+    /// <summary>Reads one of the feature's controllers between turns. It can reflect changes that are not committed yet.</summary>
+    /// <param name="read">Copies the data it needs. All writes wait for it, so keep it short.</param>
+    /// <exception cref="SwarmException">This manager is not the leader, or the controller is not running.</exception>
+    public Task<T> InspectAsync<TController, T>(Func<TController, IStoreReader, T> read)
+        where TController : class, IController
+    {
+        ArgumentNullException.ThrowIfNull(read);
+        return Writer.InspectAsync<IController, T>((any, head) => any is null ? throw LeaderErrors.NotLeader() : read(Find(), head));
+
+        TController Find() =>
+            _controllers.Select(static c => c?.Running).OfType<TController>().FirstOrDefault()
+            ?? throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"{typeof(TController).Name} of {_title} is not running. Check the leader's health and log"
+            );
+    }
+
+    /// <summary>Waits for a quorum to confirm that this manager still leads, without writing to disk.</summary>
+    /// <param name="term">An earlier value of <see cref="LeadingTerm"/>.</param>
+    /// <param name="maxDelay">How long the check may wait to share a round trip. Zero starts it immediately.</param>
+    /// <exception cref="SwarmException">Leadership could not be confirmed.</exception>
+    public Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay) => _manager.Group.ConfirmLeadershipAsync(term, maxDelay);
+
+    /// <summary>Reports this manager as degraded, with a message of up to 500 characters. Null clears the problem.</summary>
+    public void SetProblem(string? problem)
+    {
+        if (problem is null)
+        {
+            _manager.Faults.Clear(_title);
+        }
+        else
+        {
+            _manager.Faults.Set(_title, Describe(problem));
+        }
+    }
+
+    internal void Configure()
+    {
+        _feature.Configure(this);
+        _isConfigured = true;
+    }
+
+    internal IController CreateController(int index) =>
+        _controllers[index] = new IsolatedController(() => _feature.Controllers[index](this), index + 1, _manager.Admission, _manager.Faults, _feature);
+
+    private string Describe(string problem) => $"{_title}: {ForeignText.Clean(ForeignText.Cut(problem, MaxProblemLength))}";
+
+    private void ReportFailure(string operation, Exception error)
+    {
+        _lastFailure = new Failure(Describe($"{operation} failed with {error.GetType().Name}"), _manager.Time.GetTimestamp());
+        ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);
+    }
+
+    private void RequireConfiguring()
+    {
+        if (_isConfigured)
+        {
+            throw new InvalidOperationException("Add services and background work only from ManagerFeature.Configure.");
+        }
+    }
+
+    private sealed record Failure(string Problem, long Timestamp);
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
+namespace Swarm.Manager;
+
+/// <summary>Who may call each of a manager's methods: <see cref="MethodRoles"/>, plus what its features declare. Reads are thread-safe.</summary>
+internal sealed class FeatureRoles
+{
+    private readonly Dictionary<string, AllowedCallers> _roles = new(MethodRoles.All, StringComparer.Ordinal);
+
+    // HTTP routing ignores case.
+    private readonly Dictionary<string, ManagerFeature> _services = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <exception cref="ArgumentException">A declaration is invalid.</exception>
+    public FeatureRoles(IEnumerable<ManagerFeature> features)
+    {
+        foreach (ManagerFeature feature in features)
+        {
+            foreach ((string method, AllowedCallers callers) in feature.Roles)
+            {
+                if (method.Split('/') is not ["", { Length: > 0 } service, { Length: > 0 }])
+                {
+                    throw new ArgumentException($"Feature '{feature.Name}' declares roles for '{method}'. Use /package.Service/Method.");
+                }
+
+                if (callers == AllowedCallers.None || callers.HasFlag(AllowedCallers.Anyone))
+                {
+                    throw new ArgumentException($"Feature '{feature.Name}' opens {method} to '{callers}'. List only authenticated roles.");
+                }
+
+                Reserve(service, feature);
+
+                // A local call is always allowed on the leader, so it must also be allowed when a follower forwards it.
+                _roles.Add(method, callers | AllowedCallers.Manager);
+            }
+        }
+    }
+
+    public IReadOnlyDictionary<string, AllowedCallers> All => _roles;
+
+    public AllowedCallers Of(string method) => _roles.GetValueOrDefault(method);
+
+    /// <summary>Reserves a whole service, because transports, forwarding and retries treat some services specially.</summary>
+    /// <exception cref="ArgumentException">The service is built in, or belongs to another feature.</exception>
+    public void Reserve(string service, ManagerFeature feature)
+    {
+        if (_services.TryGetValue(service, out ManagerFeature? owner) ? owner != feature : IsBuiltIn($"/{service}/"))
+        {
+            throw new ArgumentException(
+                $"Feature '{feature.Name}' uses the service {service}, which belongs to '{owner?.Name ?? "Swarm"}'. Rename the service."
+            );
+        }
+
+        _services[service] = feature;
+    }
+
+    private static bool IsBuiltIn(string prefix) =>
+        prefix.StartsWith("/docker.swarmkit.", StringComparison.OrdinalIgnoreCase)
+        || MethodRoles.All.Keys.Any(method => method.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+}
