@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Hosting.Tests.Reconcilers;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Swarm.Store;
+
+namespace Swarm.Hosting.Tests;
+
+public sealed class FeatureApiTests
+{
+    private const string Bare = "bare";
+
+    [Fact]
+    public void Methods_OnEveryRoute_AdmitOnlyDeclaredRoles()
+    {
+        using NoteWorld world = new NoteWorld().With("leader").With("follower").With(Bare, NodeRole.Worker);
+        List<SimulatedMachine> managers = world.Machines.GetRange(0, 2);
+        CallInvoker[] allowed = [.. world.Machines.Select(static m => m.Node.Client.Invoker), .. managers.Select(m => world.Connect(m))];
+
+        foreach ((int i, CallInvoker caller) in allowed.Index())
+        {
+            world.Add($"note-{i}", caller);
+            Assert.NotNull(world.State.Get<Resource>($"note-{i}")!.Payload);
+            Fails(StatusCode.PermissionDenied, "Undeclared", () => world.Call(() => caller.AsyncUnaryCall(NoteFeature.Undeclared, null, default, "x")));
+        }
+
+        foreach (CallInvoker reader in managers.Select(m => world.Connect(m, isReadOnly: true)))
+        {
+            Fails(StatusCode.PermissionDenied, "may only read", () => world.Add("x", reader));
+        }
+    }
+
+    [Theory]
+    [InlineData("jobs", "a", "/a.B/C", AllowedCallers.Client, "is named 'jobs'")]
+    [InlineData("a", "Swarm.Ext.V1.Client", "/a.B/C", AllowedCallers.Client, "taken")]
+    [InlineData("a", "a", "/swarm.ext.v1.backup/Save", AllowedCallers.Client, "belongs to 'Swarm'")]
+    [InlineData("a", "a", "/docker.swarmkit.v1.RaftX/C", AllowedCallers.Client, "belongs to 'Swarm'")]
+    [InlineData("a", "a", "/swarm.ext.v1.Claims/Renew", AllowedCallers.Client, "belongs to 'jobs'")]
+    [InlineData("a", "a", "C", AllowedCallers.Client, "/package.Service/Method")]
+    [InlineData("a", "a", "/a.B/C", AllowedCallers.Anyone, "authenticated")]
+    public void AddFeature_InvalidDeclaration_IsRejected(string name, string kind, string method, AllowedCallers callers, string problem)
+    {
+        var error = Assert.Throws<ArgumentException>(() => new SwarmManagerOptions().AddFeature(new Declared(name, kind, method, callers)));
+
+        Assert.Contains(problem, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Writes_OutsideTheFeaturesKinds_FollowTheApiRules()
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+        world.Connect(world.Leader);
+        Resource client = world.State.ResourcesByKind(ClientRecords.Kind).Single();
+        var forged = new Annotations { Name = "forged", Labels = { [ReservedKinds.OwnerLabel] = "other" } };
+        Action<IStoreTransaction>[] writes =
+        [
+            tx => tx.Remove<Resource>(client.Id),
+            tx => tx.Update(client.WithPayload(null)),
+            tx => tx.Update(client.WithKind(NoteFeature.Kind)),
+            tx => tx.Create(NoteFeature.Create(tx.Ids.NewId(), ClientRecords.Kind)),
+            tx => tx.Create(new Service { Id = tx.Ids.NewId(), Spec = new() }),
+            tx => tx.Create(new Extension { Id = tx.Ids.NewId(), Annotations = forged }),
+        ];
+
+        Assert.All(writes, write => Assert.Throws<SwarmException>(() => world.Await(world.Context.SubmitAsync("test", write))));
+        Fails(StatusCode.FailedPrecondition, "forged", () => world.Call(() => world.ControlApi.CreateExtensionAsync(new() { Annotations = forged })));
+    }
+
+    [Fact]
+    public void Bugs_AreNamedInHealth_AndDoNotEndTheTerm()
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+        ulong term = world.Context.LeadingTerm;
+
+        Fails(StatusCode.Internal, "feature 'notes'", () => world.Add("handler-bug"));
+        AssertDegraded(world.Leader, "feature 'notes': /test.Notes/Add failed");
+        world.RunFor(61);
+        world.Context.SetProblem("out of ink");
+        AssertDegraded(world.Leader, "feature 'notes': out of ink");
+        world.Context.SetProblem(null);
+        world.Add("controller-bug");
+        AssertDegraded(world.Leader, "controller 'filler' of feature 'notes'");
+        world.Await(world.Context.SubmitAsync("test", static tx => tx.Remove<Resource>("controller-bug")));
+        world.RunFor(5);
+
+        Assert.Empty(world.Leader.Node.Manager!.ExtensionProblems);
+        Assert.Equal(term, world.Context.LeadingTerm);
+    }
+
+    [Fact]
+    public void Leadership_MovesToAManagerWithoutTheFeatureAndBack_LosesNothing()
+    {
+        using NoteWorld world = new NoteWorld().With("full").With(Bare);
+        SimulatedMachine full = world.Machines[0];
+        SimulatedMachine bare = world.Machines[1];
+        Assert.Empty(bare.Node.Manager!.ExtensionProblems);
+        world.Add("note");
+        world.Add("draft");
+        world.RunFor(2);
+        Resource note = world.State.Get<Resource>("note")!;
+        AssertDegraded(bare, "lacks feature 'notes'");
+
+        world.HandOver(bare);
+
+        AssertDegraded(bare, "lacks feature 'notes'");
+        Fails(StatusCode.Unimplemented, "Add its feature to every manager", () => world.Add("x", full.Node.Client.Invoker));
+        Fails(StatusCode.Unimplemented, "/test.Notes/Add", () => world.Add("x"));
+        IsReserved(() => world.ControlApi.CreateResourceAsync(new() { Kind = "TEST.note", Annotations = new() { Name = "x" } }));
+        IsReserved(() => world.ControlApi.UpdateResourceAsync(new() { ResourceId = "note", ResourceVersion = note.Meta.Version }));
+        IsReserved(() => world.ControlApi.RemoveResourceAsync(new() { ResourceId = "note" }));
+        var reader = new Control.ControlClient(world.Connect(bare, isReadOnly: true));
+        Assert.Null(world.Call(() => reader.GetResourceAsync(new() { ResourceId = "note" })).Resource.Payload);
+        Assert.NotNull(world.Call(() => reader.GetResourceAsync(new() { ResourceId = "draft" })).Resource.Payload);
+
+        world.HandOver(full);
+        world.Add("later");
+
+        Assert.Equal(note, world.State.Get<Resource>("note"));
+        Assert.NotNull(world.State.Get<Resource>("later")!.Payload);
+
+        void IsReserved<T>(Func<AsyncUnaryCall<T>> call) => Fails(StatusCode.FailedPrecondition, "only the managers", () => world.Call(call));
+    }
+
+    [Fact]
+    public void Backup_TakenWithoutTheFeature_IsRestoredOnlyWithIt()
+    {
+        using NoteWorld source = new NoteWorld().With("full").With(Bare);
+        source.Add("note");
+        source.Add("draft");
+        source.Add("temporary");
+        source.HandOver(source.Machines[1]);
+        List<Api.Ext.BackupPart> backup = source.Await(source.Caller.RunAsync(() => TenantSampleTests.SaveAsync(source.Leader.Node.Client)));
+        using NoteWorld target = new NoteWorld(seed: 2).With(Bare).With("full");
+
+        Fails(StatusCode.FailedPrecondition, "feature 'notes'", Restore);
+        Assert.False(target.Leader.Node.Manager!.IsRestored);
+        target.HandOver(target.Machines[1]);
+        Restore();
+        target.RunFor(2);
+
+        Assert.Equal("note", Assert.Single(target.State.ResourcesByKind(NoteFeature.Kind)).Id);
+        Assert.Null(target.State.GetByName<Extension>(NoteFeature.DraftKind));
+        AssertDegraded(target.Machines[0], "lacks feature 'notes'");
+
+        void Restore() => target.Await(target.Caller.RunAsync(() => TenantSampleTests.RestoreAsync(target.Leader.Node.Client, backup)));
+    }
+
+    private static void Fails(StatusCode code, string message, Action call)
+    {
+        RpcException error = Assert.ThrowsAny<RpcException>(call);
+        Assert.Contains(message, error.Status.Detail, StringComparison.Ordinal);
+        Assert.Equal(code, error.StatusCode);
+    }
+
+    private static void AssertDegraded(SimulatedMachine machine, string problem)
+    {
+        Assert.Contains(problem, machine.Health.Description, StringComparison.Ordinal);
+        Assert.Equal(HealthStatus.Degraded, machine.Health.Status);
+    }
+
+    private sealed class Declared(string name, string kind, string method, AllowedCallers callers) : ManagerFeature
+    {
+        public override string Name => name;
+
+        public override IReadOnlyList<string> ResourceKinds => [kind];
+
+        public override IReadOnlyDictionary<string, AllowedCallers> Roles => new Dictionary<string, AllowedCallers> { [method] = callers };
+    }
+
+    // Every machine has the feature, except the one named Bare.
+    private sealed class NoteWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachine>(seed, keepsLogs: true)
+    {
+        private int _clients;
+
+        public SimulatedMachine Leader => FindLeader()!;
+
+        public StoreView State => Leader.Node.Manager!.Writer.Committed;
+
+        public FeatureContext Context => Leader.Node.Manager!.FindFeature<NoteFeature>()!.Context;
+
+        public Control.ControlClient ControlApi => new(Leader.Node.Client.Invoker);
+
+        public Mailbox Caller => Leader.Host.Create("caller");
+
+        public NoteWorld With(string name, NodeRole role = NodeRole.Manager)
+        {
+            var machine = new SimulatedMachine(name, Machines.Count + 1);
+            Start(machine, Machines.Count == 0 ? null : Join(Leader.Node, Leader.Endpoint, role));
+            Machines.Add(machine);
+            Await(machine.Started);
+            RunFor(2);
+            return this;
+        }
+
+        public T Call<T>(Func<AsyncUnaryCall<T>> call) => Await(Caller.RunAsync(() => call().ResponseAsync));
+
+        public void Add(string name, CallInvoker? caller = null) =>
+            Call(() => (caller ?? Leader.Node.Client.Invoker).AsyncUnaryCall(NoteFeature.Add, null, default, name));
+
+        public void HandOver(SimulatedMachine next)
+        {
+            Await(Caller.RunAsync(() => Leader.Node.Manager!.Membership.TransferLeadershipAsync()));
+            Until(() => FindLeader() == next);
+            RunFor(2);
+        }
+
+        public CallInvoker Connect(SimulatedMachine manager, bool isReadOnly = false)
+        {
+            string name = $"client-{++_clients}";
+            CertificateKeyPair key = Issuer.CreateRequest();
+            var request = new Api.Ext.CreateClientRequest { Name = name, ReadOnly = isReadOnly, Csr = key.CertificatePem };
+            Api.Ext.CreateClientResponse created = Call(() => new Api.Ext.Clients.ClientsClient(Leader.Node.Client.Invoker).CreateAsync(request));
+            var credentials = ClientCredentials.Create(Issuer, new CertificateKeyPair(created.Certificate, key.KeyPem), created.RootCertificate);
+            IRpcConnector connector = AddComputer(name, Loop.AddHost(name).Create("client")).CreateConnector(RpcTrust.Client(credentials));
+            return connector.Connect(manager.Endpoint, SwarmRoleNames.Manager).Invoker;
+        }
+
+        protected override void Configure(ISwarmBuilder node, SimulatedMachine machine)
+        {
+            base.Configure(node, machine);
+            _ = machine.Name == Bare ? node.UseInProcessExecutor(static _ => { }) : node.AddManagerFeature<NoteFeature>();
+        }
+    }
+}

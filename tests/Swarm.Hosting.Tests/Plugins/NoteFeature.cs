@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Manager;
+using Swarm.Store;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Stores notes, which its controller then fills in. Some names trigger bugs.</summary>
+internal sealed class NoteFeature : ManagerFeature
+{
+    public const string Kind = "test.note";
+    public const string DraftKind = "test.draft";
+
+    private static readonly Marshaller<string> Text = new(text => Encoding.UTF8.GetBytes(text), bytes => Encoding.UTF8.GetString(bytes));
+
+    public static Method<string, string> Add { get; } = new(MethodType.Unary, "test.Notes", "Add", Text, Text);
+
+    public static Method<string, string> Undeclared { get; } = new(MethodType.Unary, "test.Notes", "Undeclared", Text, Text);
+
+    public FeatureContext Context { get; private set; } = null!;
+
+    public override string Name => "notes";
+
+    public override IReadOnlyList<string> ResourceKinds => [Kind, DraftKind];
+
+    public override IReadOnlyList<string> BackupKinds => [Kind];
+
+    public override IReadOnlyList<string> PrivateKinds => [Kind];
+
+    public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
+        new Dictionary<string, AllowedCallers> { [Add.FullName] = AllowedCallers.Worker | AllowedCallers.Client };
+
+    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [static _ => new Filler()];
+
+    public static Resource Create(string name, string kind = Kind) => new() { Id = name, Kind = kind, Annotations = new() { Name = name } };
+
+    public override Resource? ToBackup(Resource resource) => resource.Id == "temporary" ? null : resource;
+
+    public override void Configure(FeatureContext context)
+    {
+        Context = context;
+        context.AddService(ServerServiceDefinition.CreateBuilder().AddMethod(Add, AddAsync).AddMethod(Undeclared, AddAsync).Build());
+    }
+
+    private async Task<string> AddAsync(string name, ServerCallContext call)
+    {
+        ArgumentOutOfRangeException.ThrowIfEqual(name, "handler-bug");
+        await Context.SubmitAsync("add", tx => tx.Create(Create(name, name == "draft" ? DraftKind : Kind)), call.CancellationToken);
+        return name;
+    }
+
+    private sealed class Filler : IController
+    {
+        public string Name => "filler";
+
+        public void Initialize(IControllerInitContext context) { }
+
+        public void OnChanged(in StoreChange change, IStoreReader head) { }
+
+        public bool Reconcile(IControllerContext context)
+        {
+            if (context.Head.Get<Resource>("controller-bug") is not null)
+            {
+                throw new FormatException("bad note");
+            }
+
+            Resource[] empty = [.. context.Head.All<Resource>().Where(static r => r is { Kind: Kind or DraftKind, Payload: null })];
+            return !empty.All(note => context.TryUpdate(tx => tx.Update(note.WithPayload(Any.Pack(new StringValue { Value = "text" })))));
+        }
+    }
+}
