@@ -60,7 +60,7 @@ internal static class ClusterFlags
     {
         Description =
             "Range from which the networks of the new cluster get their subnets. Can be repeated. "
- + $"Default: {new NewClusterOptions().AddressPools[0]}",
+            + $"Default: {new NewClusterOptions().AddressPools[0]}",
         AllowMultipleArgumentsPerToken = false,
     };
 

@@ -46,5 +46,12 @@ public static partial class SwarmDefaults
     public const uint SecretFileMode = 0x124;
 
     /// <summary>Creates the default file settings for a secret or config: owned by root, with <see cref="SecretFileMode"/>.</summary>
-    public static FileTarget CreateFileTarget(string name) => new() { Name = name, Uid = "0", Gid = "0", Mode = SecretFileMode };
+    public static FileTarget CreateFileTarget(string name) =>
+        new()
+        {
+            Name = name,
+            Uid = "0",
+            Gid = "0",
+            Mode = SecretFileMode,
+        };
 }

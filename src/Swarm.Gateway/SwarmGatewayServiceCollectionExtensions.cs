@@ -65,7 +65,10 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// The unit must set <c>FileDescriptorStoreMax</c>. Call this once, before starting any child process: it immediately adopts the stored
     /// sockets for <paramref name="addresses"/> and closes the rest. If the gateway is disabled, pass an empty list to release its ports.
     /// </remarks>
-    public static IServiceCollection AddSwarmGatewaySystemdSockets(this IServiceCollection services, IReadOnlyCollection<IPEndPoint> addresses)
+    public static IServiceCollection AddSwarmGatewaySystemdSockets(
+        this IServiceCollection services,
+        IReadOnlyCollection<IPEndPoint> addresses
+    )
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(addresses);

@@ -48,7 +48,9 @@ internal sealed class HiddenApi
         MetadataReader reader = Read(assembly);
         IEnumerable<string> members =
             from member in reader.MemberReferences.Select(reader.GetMemberReference)
-            let signature = member.GetKind() == MemberReferenceKind.Method ? Format(member.DecodeMethodSignature(TypeNames.Instance, null)) : ""
+            let signature = member.GetKind() == MemberReferenceKind.Method
+                ? Format(member.DecodeMethodSignature(TypeNames.Instance, null))
+                : ""
             select GetMemberName(reader, member.Parent, member.Name) + signature;
         string[] used = [.. reader.TypeReferences.Select(type => GetTypeName(reader, type)), .. members];
         GC.KeepAlive(assembly); // It owns the memory behind the reader.
@@ -73,11 +75,16 @@ internal sealed class HiddenApi
     // The attribute's blob holds a two-byte prolog, followed by the state.
     private static bool Hides(MetadataReader reader, CustomAttribute attribute) =>
         attribute.Constructor.Kind == HandleKind.MemberReference
-        && GetTypeName(reader, reader.GetMemberReference((MemberReferenceHandle)attribute.Constructor).Parent) == typeof(EditorBrowsableAttribute).FullName
+        && GetTypeName(reader, reader.GetMemberReference((MemberReferenceHandle)attribute.Constructor).Parent)
+            == typeof(EditorBrowsableAttribute).FullName
         && reader.GetBlobBytes(attribute.Value) is [_, _, (byte)EditorBrowsableState.Never, ..];
 
     private static bool Hides(AttributeData attribute) =>
-        attribute is { AttributeClass.Name: nameof(EditorBrowsableAttribute), ConstructorArguments: [{ Value: (int)EditorBrowsableState.Never }] };
+        attribute
+            is {
+                AttributeClass.Name: nameof(EditorBrowsableAttribute),
+                ConstructorArguments: [{ Value: (int)EditorBrowsableState.Never }]
+            };
 
     private static IEnumerable<ISymbol?> GetUsedSymbols(SemanticModel model, SyntaxNode node)
     {
@@ -144,7 +151,9 @@ internal sealed class HiddenApi
             case HandleKind.MethodDefinition when !handle.IsNil:
                 MethodDefinition method = reader.GetMethodDefinition((MethodDefinitionHandle)handle);
                 _names.Add(reader.GetString(method.Name));
-                _signatures.Add(GetMemberName(reader, method.GetDeclaringType(), method.Name) + Format(method.DecodeSignature(TypeNames.Instance, null)));
+                _signatures.Add(
+                    GetMemberName(reader, method.GetDeclaringType(), method.Name) + Format(method.DecodeSignature(TypeNames.Instance, null))
+                );
                 break;
             case HandleKind.FieldDefinition:
                 FieldDefinition field = reader.GetFieldDefinition((FieldDefinitionHandle)handle);
@@ -177,7 +186,8 @@ internal sealed class HiddenApi
 
         public string GetFunctionPointerType(MethodSignature<string> signature) => Format(signature);
 
-        public string GetGenericInstantiation(string genericType, ImmutableArray<string> typeArguments) => $"{genericType}<{string.Join(", ", typeArguments)}>";
+        public string GetGenericInstantiation(string genericType, ImmutableArray<string> typeArguments) =>
+            $"{genericType}<{string.Join(", ", typeArguments)}>";
 
         public string GetGenericMethodParameter(object? genericContext, int index) => $"!!{index}";
 
@@ -193,10 +203,17 @@ internal sealed class HiddenApi
 
         public string GetSZArrayType(string elementType) => elementType + "[]";
 
-        public string GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind) => GetTypeName(reader, handle);
+        public string GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind) =>
+            GetTypeName(reader, handle);
 
-        public string GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind) => GetTypeName(reader, handle);
+        public string GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind) =>
+            GetTypeName(reader, handle);
 
-        public string GetTypeFromSpecification(MetadataReader reader, object? genericContext, TypeSpecificationHandle handle, byte rawTypeKind) => GetTypeName(reader, handle);
+        public string GetTypeFromSpecification(
+            MetadataReader reader,
+            object? genericContext,
+            TypeSpecificationHandle handle,
+            byte rawTypeKind
+        ) => GetTypeName(reader, handle);
     }
 }

@@ -134,6 +134,9 @@ internal static class FlagText
         (string kind, string value) = SpecText.ParsePair(text);
         bool ok = long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long count);
         FlagRules.GenericResource.Require(ok && kind.Length > 0);
-        return new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        return new GenericResource
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
+        };
     }
 }

@@ -51,7 +51,10 @@ internal sealed record NetworkUsers(
             [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id)],
             connected.Length,
             [.. attached.Select(t => $"{GetContainer(t)} on {names.Node(t.NodeId)}").Order(StringComparer.Ordinal)],
-            addresses.Select(static cidr => IPAddress.TryParse(cidr.Split('/')[0], out IPAddress? address) ? address : null).OfType<IPAddress>().ToHashSet()
+            addresses
+                .Select(static cidr => IPAddress.TryParse(cidr.Split('/')[0], out IPAddress? address) ? address : null)
+                .OfType<IPAddress>()
+                .ToHashSet()
         );
     }
 

@@ -157,7 +157,8 @@ internal static class VolumeCommands
 
     // The managers only know the volumes of running tasks. A service with 0 replicas needs its volumes, too, and so does a rollback.
     private static bool IsUsed(Volume volume, IEnumerable<Service> services) =>
-        volume.PublishStatus.Count > 0 || services.Any(s => volume.IsRequestedBy(s.Spec?.Task) || volume.IsRequestedBy(s.PreviousSpec?.Task));
+        volume.PublishStatus.Count > 0
+        || services.Any(s => volume.IsRequestedBy(s.Spec?.Task) || volume.IsRequestedBy(s.PreviousSpec?.Task));
 
     private static Command Remove(Cli cli)
     {

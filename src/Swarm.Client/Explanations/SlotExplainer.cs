@@ -268,9 +268,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     private string NameOf(ClusterTask task)
     {
-        string slot = task.HasSlotNumber(service)
-            ? task.Slot.ToString(CultureInfo.InvariantCulture)
-            : nodes.NameOf(task.NodeId);
+        string slot = task.HasSlotNumber(service) ? task.Slot.ToString(CultureInfo.InvariantCulture) : nodes.NameOf(task.NodeId);
         return service is null ? ObjectNaming.GetName(task) : $"{service.Spec.Annotations?.Name}.{slot}";
     }
 }

@@ -55,8 +55,16 @@ internal static class ContainerConverter
         names.AddLabels(spec.Labels, service.Map("labels"));
         StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
         spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
-        spec.Secrets.AddRange(SecretAndConfigConverter.GetReferences(service, "secret", names).Select(static s => new SecretReference { SecretName = s.Name, File = s.File }));
-        spec.Configs.AddRange(SecretAndConfigConverter.GetReferences(service, "config", names).Select(static c => new ConfigReference { ConfigName = c.Name, File = c.File }));
+        spec.Secrets.AddRange(
+            SecretAndConfigConverter
+                .GetReferences(service, "secret", names)
+                .Select(static s => new SecretReference { SecretName = s.Name, File = s.File })
+        );
+        spec.Configs.AddRange(
+            SecretAndConfigConverter
+                .GetReferences(service, "config", names)
+                .Select(static c => new ConfigReference { ConfigName = c.Name, File = c.File })
+        );
         SetLimits(service, builder);
         SetSecurity(service, spec, names, scope);
     }

@@ -48,7 +48,9 @@ public static partial class SwarmObjectExtensions
     {
         ArgumentNullException.ThrowIfNull(network);
         string text =
-            network.DriverState is { } state && state.Options.TryGetValue(NetworkObjects.VxlanIdsOption, out string? list) ? list.Split(',')[0] : "";
+            network.DriverState is { } state && state.Options.TryGetValue(NetworkObjects.VxlanIdsOption, out string? list)
+                ? list.Split(',')[0]
+                : "";
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id : 0;
     }
 

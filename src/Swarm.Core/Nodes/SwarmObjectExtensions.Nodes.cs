@@ -30,7 +30,8 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Gets whether a drain is in progress, with the node's tasks still waiting for their replacements.</summary>
     public static bool IsDraining(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain
+        && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
 
     /// <summary>
     /// Finds stale entries in the full list of nodes: those that are down and whose host name now belongs to a newer node.

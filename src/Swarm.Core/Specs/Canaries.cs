@@ -46,7 +46,12 @@ public static class Canaries
     public static void Check(ServiceSpec spec, Service? stored)
     {
         string name = spec.Annotations.Name;
-        if (stored is not null && stored.HasActiveCanaries() && !spec.HasSameTasks(stored.Spec) && stored.PreviousSpec?.HasSameTasks(spec) != true)
+        if (
+            stored is not null
+            && stored.HasActiveCanaries()
+            && !spec.HasSameTasks(stored.Spec)
+            && stored.PreviousSpec?.HasSameTasks(spec) != true
+        )
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

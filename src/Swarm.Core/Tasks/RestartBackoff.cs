@@ -78,7 +78,9 @@ public static class RestartBackoff
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
     internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
-        LabelValues.Find(annotations, MaxDelayLabel) is { } text ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff) : null;
+        LabelValues.Find(annotations, MaxDelayLabel) is { } text
+            ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff)
+            : null;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>

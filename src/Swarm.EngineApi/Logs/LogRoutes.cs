@@ -100,7 +100,9 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
     /// <exception cref="EngineApiException">An option is not valid. Docker returns status 500 for these errors.</exception>
     public static LogQuery Read(EngineRequest request)
     {
-        LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = request.Flag("follow") }.WithLastLines(ReadTail(request.Query("tail")));
+        LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = request.Flag("follow") }.WithLastLines(
+            ReadTail(request.Query("tail"))
+        );
         if (request.Flag("stdout"))
         {
             options.Streams.Add(LogStream.Stdout);

@@ -146,7 +146,12 @@ internal static class ServiceReferences
         HashSet<string> names = new(used.Select(static a => DataVersion.Of(a).Name), StringComparer.OrdinalIgnoreCase);
         foreach (string unused in followed.Where(name => !names.Contains(name)))
         {
-            violations.Add(ControlRules.FollowedVersion, type.ToString().ToLowerInvariant(), unused, DataVersion.GetFollowLabel(type, unused));
+            violations.Add(
+                ControlRules.FollowedVersion,
+                type.ToString().ToLowerInvariant(),
+                unused,
+                DataVersion.GetFollowLabel(type, unused)
+            );
         }
     }
 

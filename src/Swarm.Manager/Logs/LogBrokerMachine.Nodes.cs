@@ -237,7 +237,11 @@ internal sealed partial class LogBrokerMachine
             else if (!subscription.Follows && !task.ObservedState().IsTerminal() && ++waiting <= MaxPendingTaskMessages)
             {
                 var context = new LogContext { ServiceId = task.ServiceId, TaskId = task.Id };
-                subscription.AddNotice(context, $"task {ObjectNaming.GetName(task)} has no log lines yet, because it waits for a node", now);
+                subscription.AddNotice(
+                    context,
+                    $"task {ObjectNaming.GetName(task)} has no log lines yet, because it waits for a node",
+                    now
+                );
             }
         }
 

@@ -203,8 +203,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         }
 
         // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.
-        bool isStarting =
-            running.Length == 0 && tasks.Any(static t => t.GetRestarts() == 0 && !t.ObservedState().IsTerminal());
+        bool isStarting = running.Length == 0 && tasks.Any(static t => t.GetRestarts() == 0 && !t.ObservedState().IsTerminal());
 
         // A service that is still closed has waited too long for a node.
         bool isInUse =

@@ -151,10 +151,7 @@ internal static class EngineNetworkPlanner
                 Driver = network.AddressDriver,
 
                 // The engine's own address driver rejects unknown options.
-                Options =
-                    network.AddressDriver == SwarmDefaults.IpamDriver
-                        ? null
-                        : network.Options.ToDictionary(StringComparer.Ordinal),
+                Options = network.AddressDriver == SwarmDefaults.IpamDriver ? null : network.Options.ToDictionary(StringComparer.Ordinal),
                 Config =
                 [
                     .. network.Subnets.Select(subnet => new IPAMConfig

@@ -19,11 +19,7 @@ public sealed class SpecErrorsTests
 
         Assert.NotEmpty(rules);
         Assert.All(rules, static rule =>
-            Assert.DoesNotContain(
-                "Spec:",
-                rule.Rejection("first", "second", "third", "fourth").Explain(),
-                StringComparison.Ordinal
-            )
+            Assert.DoesNotContain("Spec:", rule.Rejection("first", "second", "third", "fourth").Explain(), StringComparison.Ordinal)
         );
     }
 

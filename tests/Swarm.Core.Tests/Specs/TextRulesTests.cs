@@ -73,8 +73,9 @@ public sealed class TextRulesTests
     [Fact]
     public void ExternalAuthorities_AreRead()
     {
-        Api.ExternalCA authority = SpecText.ParseExternalCa("protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web", static file =>
-            $"content of {file}"
+        Api.ExternalCA authority = SpecText.ParseExternalCa(
+            "protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web",
+            static file => $"content of {file}"
         );
 
         Assert.Equal("https://ca:8888/sign", authority.Url);

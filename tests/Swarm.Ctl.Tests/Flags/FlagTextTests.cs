@@ -22,7 +22,8 @@ public sealed class FlagTextTests
         [FlagRules.GenericResource.Id] = static () => FlagText.ParseGenericResource("gpu=many"),
     };
 
-    public static TheoryData<string> RuleIds => [.. typeof(FlagRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id)];
+    public static TheoryData<string> RuleIds =>
+        [.. typeof(FlagRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id)];
 
     [Theory]
     [MemberData(nameof(RuleIds))]
@@ -37,7 +38,10 @@ public sealed class FlagTextTests
 
     [Fact]
     public void Tmpfs_ShortAndLongForm_AreEqual() =>
-        Assert.Equal(FlagText.ParseTmpfs("/t:size=64m;mode=1777"), SpecText.ParseMount("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777"));
+        Assert.Equal(
+            FlagText.ParseTmpfs("/t:size=64m;mode=1777"),
+            SpecText.ParseMount("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777")
+        );
 
     [Fact]
     public void Mount_Forms_AreRead()
@@ -62,7 +66,8 @@ public sealed class FlagTextTests
     [InlineData("/a")]
     [InlineData("/a:/b:rx")]
     [InlineData(":/b")]
-    public void Mount_OtherForms_AreRejected(string text) => Assert.Throws<SwarmException>(() => FlagText.ParseMount(MountType.Volume, text));
+    public void Mount_OtherForms_AreRejected(string text) =>
+        Assert.Throws<SwarmException>(() => FlagText.ParseMount(MountType.Volume, text));
 
     [Theory]
     [InlineData(":size=1")]
@@ -77,7 +82,10 @@ public sealed class FlagTextTests
     [InlineData("back,alias=db,alias=store,front", "back[db store] front[]")]
     [InlineData("name=back,alias=db", "back[db]")]
     public void Networks_HaveTheirAliases(string text, string networks) =>
-        Assert.Equal(networks, string.Join(' ', FlagText.ParseNetworks(text).Select(static n => $"{n.Target}[{string.Join(' ', n.Aliases)}]")));
+        Assert.Equal(
+            networks,
+            string.Join(' ', FlagText.ParseNetworks(text).Select(static n => $"{n.Target}[{string.Join(' ', n.Aliases)}]"))
+        );
 
     [Fact]
     public void Networks_DriverOption_BelongsToItsNetwork() =>

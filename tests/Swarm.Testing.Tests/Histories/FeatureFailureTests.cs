@@ -98,7 +98,8 @@ public sealed class FeatureFailureTests
                 string id = history.State.All<Secret>().Single().Id;
                 Create(history, 3, spec =>
                 {
-                    spec.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, TestWorkload.SecretName)] = LatestVersions.Value;
+                    spec.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, TestWorkload.SecretName)] =
+                        LatestVersions.Value;
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = id, ResourceType = ResourceType.Secret });
                 });
             },

@@ -24,5 +24,6 @@ internal sealed class CanaryFlags
     /// <summary>Changes the labels of a service as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="spec">The spec of the service.</param>
-    public void Apply(ParseResult result, ServiceSpec spec) => new ServiceBuilder(spec).ChangeCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
+    public void Apply(ParseResult result, ServiceSpec spec) =>
+        new ServiceBuilder(spec).ChangeCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
 }

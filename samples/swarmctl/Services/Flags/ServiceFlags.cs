@@ -139,10 +139,14 @@ internal sealed class ServiceFlags
         Flag.Many<Mount>("--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [FlagText.ParseMount(MountType.Bind, text)]);
 
     public Option<Mount[]> Volume { get; } =
-        Flag.Many<Mount>("--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [FlagText.ParseMount(MountType.Volume, text)]);
+        Flag.Many<Mount>("--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text =>
+            [FlagText.ParseMount(MountType.Volume, text)]
+        );
 
     public Option<Mount[]> Npipe { get; } =
-        Flag.Many<Mount>("--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [FlagText.ParseMount(MountType.Npipe, text)]);
+        Flag.Many<Mount>("--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text =>
+            [FlagText.ParseMount(MountType.Npipe, text)]
+        );
 
     public Option<Mount[]> Tmpfs { get; } =
         Flag.Many<Mount>("--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text =>

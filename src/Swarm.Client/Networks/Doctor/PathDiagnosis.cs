@@ -115,7 +115,9 @@ internal static class PathDiagnosis
             }
 
             ClusterTask receiver = missing[0].Task!;
-            string task = receiver.Spec?.Attachment is null ? $"task {ObjectNaming.GetName(receiver)}" : receiver.DescribeAttachedContainer();
+            string task = receiver.Spec?.Attachment is null
+                ? $"task {ObjectNaming.GetName(receiver)}"
+                : receiver.DescribeAttachedContainer();
             string node = NameText.Of(missing[0].To);
             string[] from = [.. missing.Select(static s => NameText.Of(s.From)).Distinct().Order(StringComparer.Ordinal)];
             yield return missing.Length == sent.Count()

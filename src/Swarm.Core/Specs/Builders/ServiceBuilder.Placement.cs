@@ -27,7 +27,8 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Sets whether new tasks fill one node before using the next. By default, they are spread across nodes.</summary>
-    public ServiceBuilder BinPack(bool enabled = true) => Label(PlacementLabels.Strategy, enabled ? PlacementLabels.BinPack : PlacementLabels.Spread);
+    public ServiceBuilder BinPack(bool enabled = true) =>
+        Label(PlacementLabels.Strategy, enabled ? PlacementLabels.BinPack : PlacementLabels.Spread);
 
     /// <summary>Limits the number of tasks on one node.</summary>
     /// <param name="max">The maximum number. 0 means no limit. Must not be negative.</param>

@@ -54,7 +54,8 @@ public sealed partial class ServiceBuilder
     /// <param name="maxDelay">From 1 second to 1 day, and no shorter than the restart delay. Null turns backoff off.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public ServiceBuilder RestartWithBackoff(TimeSpan? maxDelay) => SetOrRemoveLabel(RestartBackoff.MaxDelayLabel, maxDelay is { } max ? RestartBackoff.Format(max) : null);
+    public ServiceBuilder RestartWithBackoff(TimeSpan? maxDelay) =>
+        SetOrRemoveLabel(RestartBackoff.MaxDelayLabel, maxDelay is { } max ? RestartBackoff.Format(max) : null);
 
     /// <summary>
     /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A batch job is ready when it has
@@ -62,7 +63,8 @@ public sealed partial class ServiceBuilder
     /// </summary>
     /// <param name="services">The names of the services. They can be created later. An empty list removes the dependencies.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder StartAfter(params string[] services) => SetOrRemoveLabel(StartOrder.Label, services is [] ? null : StartOrder.Format(services));
+    public ServiceBuilder StartAfter(params string[] services) =>
+        SetOrRemoveLabel(StartOrder.Label, services is [] ? null : StartOrder.Format(services));
 
     /// <summary>Sets how an update replaces the tasks.</summary>
     /// <param name="parallelism">The number of tasks to replace at the same time. 0 means all. Null keeps the current value.</param>

@@ -88,6 +88,8 @@ internal static class PortText
     private static (uint Number, Protocol? Protocol) ReadPort(string part)
     {
         int slash = part.IndexOf('/', StringComparison.Ordinal);
-        return slash < 0 ? (SpecText.ParsePortNumber(part), null) : (SpecText.ParsePortNumber(part[..slash]), SpecText.ParseProtocol(part[(slash + 1)..]));
+        return slash < 0
+            ? (SpecText.ParsePortNumber(part), null)
+            : (SpecText.ParsePortNumber(part[..slash]), SpecText.ParseProtocol(part[(slash + 1)..]));
     }
 }
