@@ -34,10 +34,7 @@ app.MapGet("/greeter", (IHttpClientFactory http, CancellationToken stop) =>
     http.CreateClient().GetStringAsync(new Uri("http://greeter/hello"), stop)
 );
 app.MapGet("/managers", (SwarmNode node) =>
-    string.Join(
-        '\n',
-        node.Manager?.ManagerStatuses.Members.Where(m => !m.IsLearner).Select(m => $"{m.Addr} {(m.IsLeader ? "leader" : "follower")}") ?? []
-    )
+    string.Join('\n', node.GetVotingManagers().Select(m => $"{m.Addr} {(m.Leader ? "leader" : "follower")}"))
 );
 app.MapGet("/tasks", async (SwarmClient cluster, CancellationToken stop) =>
     string.Join(

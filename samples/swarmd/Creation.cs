@@ -41,7 +41,7 @@ internal static class Creation
     {
         await node.CreateClusterAsync(stop);
         JoinTokens tokens = (await node.Client.Clusters.GetAsync(node.ClusterId, stop)).RootCa.JoinTokens;
-        string address = node.Manager!.ManagerStatuses.Members[0].Addr;
+        string address = node.GetVotingManagers()[0].Addr;
         Console.WriteLine(
             $"""
             Created cluster {node.ClusterId}. Now start this node with the same options, but without 'init'.

@@ -353,6 +353,13 @@ public class SwarmNode : IAsyncDisposable
     /// </summary>
     public virtual HealthCheckResult CheckHealth() => SwarmNodeHealthCheck.Check(Status, HealthStatus.Unhealthy);
 
+    /// <summary>
+    /// Lists the voting managers as this node currently sees them, or nothing on a worker. Unlike listing nodes through
+    /// <see cref="Client"/>, this works without a quorum, but the result can be stale.
+    /// </summary>
+    public virtual IReadOnlyList<ManagerStatus> GetVotingManagers() =>
+        [.. from member in Manager?.ManagerStatuses.Members ?? [] where !member.IsLearner select member.ToStatus()];
+
     /// <inheritdoc/>
     public virtual async ValueTask DisposeAsync()
     {

@@ -21,4 +21,14 @@ public sealed record ManagerMember(
 {
     /// <summary>True if the manager is still joining. Then it cannot vote, and does not count for the majority.</summary>
     public bool IsLearner { get; init; }
+
+    /// <summary>Creates the status message that the API reports for this manager.</summary>
+    public ManagerStatus ToStatus() =>
+        new()
+        {
+            RaftId = RaftId,
+            Addr = Addr,
+            Leader = IsLeader,
+            Reachability = Reachability,
+        };
 }

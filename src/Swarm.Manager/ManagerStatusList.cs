@@ -45,17 +45,7 @@ public sealed class ManagerStatusList
     {
         ArgumentNullException.ThrowIfNull(node);
         ManagerMember? member = _members.FirstOrDefault(member => member.NodeId == node.Id);
-        return member is null
-            ? node
-            : node.WithManagerStatus(
-                new ManagerStatus
-                {
-                    RaftId = member.RaftId,
-                    Addr = member.Addr,
-                    Leader = member.IsLeader,
-                    Reachability = member.Reachability,
-                }
-            );
+        return member is null ? node : node.WithManagerStatus(member.ToStatus());
     }
 
     /// <summary>Converts a list to the form that workers receive.</summary>

@@ -8,7 +8,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Finds uses of the unsupported API of some packages: their .Internal namespaces, and whatever they hide from IntelliSense.</summary>
+/// <summary>Finds uses of unsupported API: .Internal namespaces, and anything hidden from IntelliSense.</summary>
 internal sealed class HiddenApi
 {
     private const string Internal = "Internal";

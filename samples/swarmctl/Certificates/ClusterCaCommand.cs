@@ -6,7 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -92,11 +91,7 @@ internal static class ClusterCaCommand
                 }
                 else if (
                     !run.Get(quiet)
-                    && RootRotationProgress.Of(
-                        OperatingSystemCertificateIssuer.Instance,
-                        cluster,
-                        await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation)
-                    )
+                    && RootRotationProgress.Of(cluster, await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation))
                         is { } progress
                 )
                 {

@@ -78,10 +78,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
         while (true)
         {
             Cluster cluster = await GetAsync(id, cancellationToken);
-            if (
-                RootRotationProgress.Of(OperatingSystemCertificateIssuer.Instance, cluster, await nodes.ListAsync(null, cancellationToken))
-                is not { } current
-            )
+            if (RootRotationProgress.Of(cluster, await nodes.ListAsync(null, cancellationToken)) is not { } current)
             {
                 return cluster;
             }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -30,16 +29,12 @@ public sealed record RootRotationProgress
     public int Total => Renewed.Count + Waiting.Count + Offline.Count;
 
     /// <summary>Calculates the progress from the cluster state.</summary>
-    /// <param name="issuer">Reads the new root certificate.</param>
     /// <param name="cluster">The cluster. It does not need to contain keys.</param>
     /// <param name="nodes">All nodes of the cluster.</param>
     /// <returns>The progress. Null if the cluster does not change its root certificate now.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the new root certificate is damaged.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static RootRotationProgress? Of(CertificateIssuer issuer, Cluster cluster, IEnumerable<Node> nodes)
+    public static RootRotationProgress? Of(Cluster cluster, IEnumerable<Node> nodes)
     {
-        ArgumentNullException.ThrowIfNull(issuer);
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentNullException.ThrowIfNull(nodes);
         if (cluster.RootCa?.RootRotation is not { } rotation)
@@ -47,7 +42,7 @@ public sealed record RootRotationProgress
             return null;
         }
 
-        CertificateAuthorityInfo authority = issuer.ReadAuthority(rotation.CaCert);
+        CertificateAuthorityInfo authority = OperatingSystemCertificateIssuer.Instance.ReadAuthority(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
         {
             if (authority.IsIssuerOf(node))

@@ -140,7 +140,8 @@ public sealed class NodeSet
 
     /// <summary>Adds or updates a task.</summary>
     /// <remarks>
-    /// A task uses resources from ASSIGNED until its work has ended. <see cref="SwarmObjectExtensions.IsActive"/> decides whether it counts as active.
+    /// A task uses resources from ASSIGNED until its work has ended.
+    /// <see cref="SwarmObjectExtensions.IsActive"/> decides whether it counts as active.
     /// If the task failed on a known node, the set remembers this failure for some time, also after the task is removed.
     /// </remarks>
     /// <param name="task">The new version of the task.</param>
