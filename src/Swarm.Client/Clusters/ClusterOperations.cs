@@ -84,7 +84,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
         while (true)
         {
             Cluster cluster = cache.All<Cluster>()[0];
-            if (RootRotationProgress.Of(OperatingSystemCertificateIssuer.Instance, cluster, cache.All<Node>()) is not { } current)
+            if (RootRotationProgress.Of(cluster, cache.All<Node>()) is not { } current)
             {
                 // SwarmKit does not redact keys in watch events.
                 return cache.IsConfirmed ? cluster : await GetAsync(id, cancellationToken);

@@ -78,7 +78,9 @@ public static class RestartBackoff
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
     internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
-        LabelValues.Find(annotations, MaxDelayLabel) is { } text ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff) : null;
+        LabelValues.Find(annotations, MaxDelayLabel) is { } text
+            ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff)
+            : null;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -94,7 +96,8 @@ public static class RestartBackoff
         TimeSpan? max = GetMaxDelay(annotations);
         LabelValues.Require(
             max is not null,
-            $"the label {MaxDelayLabel} is \"{text}\": use a number of seconds from 1 to {Format(SwarmDefaults.MaxRestartBackoff)}, without a unit"
+            $"the label {MaxDelayLabel} is \"{text}\": "
+                + $"use a number of seconds from 1 to {Format(SwarmDefaults.MaxRestartBackoff)}, without a unit"
         );
         TimeSpan first = (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay);
         LabelValues.Require(
