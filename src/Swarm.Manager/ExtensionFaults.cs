@@ -27,7 +27,7 @@ internal sealed class ExtensionFaults(ILogger logger)
     /// <param name="subject">The object that was being processed, such as <c>service web</c>, or null.</param>
     public void Report(string extension, Exception error, TimeSpan retryDelay, string? subject = null)
     {
-        string cause = $"{(subject is null ? "" : subject + ": ")}{error.GetType().Name}: {error.Message}";
+        string cause = $"{(subject is null ? "" : subject + ": ")}{error.GetType().Name}: {ReadMessage(error)}";
         cause = ForeignText.Clean(ForeignText.Cut(cause, MaxMessageLength));
         ImmutableInterlocked.Update(ref _problems, problems => problems.SetItem(extension, $"{extension} is failing: {cause}"));
         ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);
@@ -35,4 +35,17 @@ internal sealed class ExtensionFaults(ILogger logger)
 
     /// <summary>Removes an extension's failure, if any, because it recovered or this manager no longer runs it.</summary>
     public void Clear(string extension) => ImmutableInterlocked.Update(ref _problems, static (all, key) => all.Remove(key), extension);
+
+    // Message is virtual, so it is the application's code too.
+    private static string ReadMessage(Exception error)
+    {
+        try
+        {
+            return error.Message;
+        }
+        catch (Exception e)
+        {
+            return $"its Message threw {e.GetType().Name}";
+        }
+    }
 }

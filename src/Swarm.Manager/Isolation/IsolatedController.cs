@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.ExceptionServices;
 using Swarm.Core;
 using Swarm.Store;
 
@@ -14,8 +15,8 @@ internal sealed class IsolatedController : IController, IDisposable
     /// <summary>The number of consecutive busy turns after which a controller must show that it can become idle.</summary>
     public const int MaxBusyTurns = 1_000;
 
-    // Set only while there is no instance, so it cannot collide with the controller's own keys.
-    private const string RetryTimer = "retry";
+    // Ends the backoff, and then the quiet period. The controller's own timers share the key space.
+    private const string RetryTimer = "\0retry";
 
     private readonly Func<IController> _create;
     private readonly ServiceAdmission _admission;
@@ -82,19 +83,24 @@ internal sealed class IsolatedController : IController, IDisposable
             return false;
         }
 
-        var isolated = new IsolatedContext(context, _admission, _timers) { DueTimers = _isInitialized ? context.DueTimers : [] };
+        var isolated = new IsolatedContext(context, _admission, _timers) { DueTimers = [.. context.DueTimers.Where(_timers.Contains)] };
         _timers.ExceptWith(isolated.DueTimers);
         bool isBusy = false;
         try
         {
             isBusy = _error is null && Run(isolated);
         }
-        catch (Exception e) when (isolated.StoreError is null)
+        catch (Exception e)
         {
             _error ??= e;
         }
 
         isolated.CanWrite = false;
+        if (isolated.StoreError is { } storeError)
+        {
+            ExceptionDispatchInfo.Throw(storeError);
+        }
+
         if (_error is not null)
         {
             Suspend(context, _error);
@@ -103,7 +109,7 @@ internal sealed class IsolatedController : IController, IDisposable
 
         if (!isBusy && _failures > 0)
         {
-            _faults.Clear(_title);
+            CheckRecovery(context);
         }
 
         return isBusy;
@@ -155,10 +161,23 @@ internal sealed class IsolatedController : IController, IDisposable
         return _instance!.Reconcile(context) || _hasChanged || context.NeedsNextTurn || context.IsFull;
     }
 
+    // One good run proves little, because the bug may be in OnChanged or behind a timer.
+    private void CheckRecovery(IControllerContext context)
+    {
+        DateTimeOffset recoveredAt = _retryAt + ExtensionFaults.MaxRetryDelay;
+        if (context.Now < recoveredAt)
+        {
+            context.SetTimer(RetryTimer, recoveredAt);
+            return;
+        }
+
+        _failures = 0;
+        _faults.Clear(_title);
+    }
+
     private void Suspend(IControllerContext context, Exception error)
     {
-        // One good run does not reset the backoff, because the bug may be in OnChanged or behind a timer.
-        _failures = context.Now - _retryAt > ExtensionFaults.MaxRetryDelay ? 1 : _failures + 1;
+        _failures++;
         TimeSpan delay = ExtensionFaults.GetRetryDelay(_failures);
         _faults.Report(_title, error, delay);
         _error = null;
@@ -169,7 +188,7 @@ internal sealed class IsolatedController : IController, IDisposable
         }
         catch (Exception e)
         {
-            context.ReportError(new SwarmException(SwarmErrorCode.Internal, $"Dispose failed: {e.Message}", e));
+            context.ReportError(new SwarmException(SwarmErrorCode.Internal, "Dispose threw an exception", e));
         }
 
         foreach (string key in _timers)

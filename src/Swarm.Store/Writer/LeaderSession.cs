@@ -245,7 +245,7 @@ internal sealed class LeaderSession
             }
             catch (Exception e)
             {
-                ReportError($"controller {slot.Name} threw from Dispose: {e.Message}", e);
+                ReportError($"controller {slot.Name} threw from Dispose", e);
             }
         }
 

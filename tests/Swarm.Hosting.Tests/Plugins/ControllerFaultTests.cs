@@ -47,6 +47,7 @@ public sealed class ControllerFaultTests
     [InlineData("timer", "bug in timer")]
     [InlineData("halfway", "bug in halfway")]
     [InlineData("oversized", "make the change smaller")]
+    [InlineData("message", "its Message threw")]
     [InlineData("nested", "never nested")]
     [InlineData("returns-true", "did not become idle")]
     [InlineData("overdue", "did not become idle")]
@@ -103,7 +104,7 @@ public sealed class ControllerFaultTests
         Assert.True(world.Cluster.Loop.RunUntil(() => !world.Node.Manager!.Writer.IsLeading, TimeSpan.FromMinutes(1)));
 
         Assert.Empty(world.Node.Manager!.ExtensionProblems);
-        Assert.NotEqual(0, world.CountLines($"bug in {bug}"));
+        Assert.NotEqual(0, world.CountLines(bug));
         world.Until(() => world.Node.Manager.Writer.IsLeading);
     }
 
@@ -132,6 +133,8 @@ public sealed class ControllerFaultTests
                 });
             case "oversized":
                 return !context.TryUpdate(static tx => Array.ForEach([400_000, 400_000, 400_000], bytes => CreateConfig(tx, bytes)));
+            case "message":
+                throw new BrokenException();
             case "nested":
                 return !context.TryUpdate(_ => context.TryUpdate(static tx => CreateConfig(tx, 1)));
             case "rewrites" when context.Head.All<Node>().FirstOrDefault() is { Status.State: NodeStatus.Types.State.Ready } node:
@@ -158,5 +161,10 @@ public sealed class ControllerFaultTests
         {
             throw new InvalidOperationException($"bug in {call}");
         }
+    }
+
+    private sealed class BrokenException : Exception
+    {
+        public override string Message => throw new NotSupportedException();
     }
 }

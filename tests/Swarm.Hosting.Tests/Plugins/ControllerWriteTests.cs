@@ -71,7 +71,7 @@ public sealed class ControllerWriteTests
         }));
 
         Assert.Single(_world.State.GetByName<Secret>("a")!.Spec.Annotations.Labels);
-        Assert.Single(_world.State.GetByName<Volume>("a")!.Spec.Annotations.Labels);
+        Assert.Equal("v", _world.State.GetByName<Volume>("a")!.Spec.Annotations.Labels["k"]);
         Assert.Single(_world.State.GetByName<Resource>("a")!.Annotations.Labels);
         Assert.Null(_world.State.GetByName<Network>("a"));
         Assert.Empty(_world.State.All<Config>());

@@ -86,7 +86,7 @@ public sealed class PlacementFaultTests
         _world.RunFor(10);
         _plugin.Bug = "Filter";
 
-        Api.Ext.RebalancePlan plan = _world.Cluster.Call(() => _world.Cluster.Client.Rebalancing.PlanAsync());
+        Api.Ext.RebalancePlan plan = _world.Cluster.Call(() => _world.Cluster.Client.Rebalancing.GetPlanAsync());
 
         Assert.Equal(_world.State.GetByName<Service>("other")!.Id, Assert.Single(plan.Moves).ServiceId);
         _world.UntilDegraded(Title);
