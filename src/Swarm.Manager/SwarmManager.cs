@@ -424,7 +424,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Placement = { OnPluginError = _pluginRetries.OnError },
             PluginRetries = _pluginRetries,
         };
-        Func<IController>[] controllers = 
+        Func<IController>[] controllers =
         [
             .. GetControllers(options, orchestration),
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),

@@ -31,7 +31,9 @@ internal sealed partial class ExecutorSet(
     [
         .. executors.Select(executor => new Entry(
             executor,
-            new(executor.Executor, executorMailboxes.Next(), mailbox.Time, (what, reason) => LogFailed(logger, executor.Name, what, reason)),
+            new(executor.Executor, executorMailboxes.Next(), mailbox.Time, (what, reason) =>
+                LogFailed(logger, executor.Name, what, reason)
+            ),
             options.RpcTimeout * DescribeTimeouts
         )),
     ];
@@ -240,7 +242,9 @@ internal sealed partial class ExecutorSet(
             field ??= new(async () =>
                 await calls.CallAsync(
                     "describe its part of the node",
-                    async (executor, token) => Description = await executor.DescribeAsync(token) ?? throw new InvalidOperationException("DescribeAsync returned null"),
+                    async (executor, token) =>
+                        Description = await executor.DescribeAsync(token)
+                            ?? throw new InvalidOperationException("DescribeAsync returned null"),
                     describeTimeout
                 )
             );

@@ -77,7 +77,11 @@ public sealed class ControllerFaultTests
         void Add() => _ = writer!.SubmitAsync("test", static tx => CreateConfig(tx, 1));
         ExtendedCluster world = Start(context =>
         {
-            if (context.Head.All<Config>().FirstOrDefault() is { } config && context.TryUpdate(tx => tx.Remove<Config>(config.Id)) && ++turns < Turns)
+            if (
+                context.Head.All<Config>().FirstOrDefault() is { } config
+                && context.TryUpdate(tx => tx.Remove<Config>(config.Id))
+                && ++turns < Turns
+            )
             {
                 Add();
             }
@@ -111,7 +115,11 @@ public sealed class ControllerFaultTests
     private static void CreateConfig(IStoreTransaction tx, int bytes)
     {
         string id = tx.Ids.NewId();
-        var spec = new ConfigSpec { Annotations = new Annotations { Name = id }, Data = ByteString.CopyFrom(new byte[bytes]) };
+        var spec = new ConfigSpec
+        {
+            Annotations = new Annotations { Name = id },
+            Data = ByteString.CopyFrom(new byte[bytes]),
+        };
         tx.Create(new Config { Id = id, Spec = spec });
     }
 
@@ -138,7 +146,9 @@ public sealed class ControllerFaultTests
             case "nested":
                 return !context.TryUpdate(_ => context.TryUpdate(static tx => CreateConfig(tx, 1)));
             case "rewrites" when context.Head.All<Node>().FirstOrDefault() is { Status.State: NodeStatus.Types.State.Ready } node:
-                return !context.TryUpdate(tx => tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { ["run"] = tx.Ids.NewId() } }))));
+                return !context.TryUpdate(tx =>
+                    tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { ["run"] = tx.Ids.NewId() } })))
+                );
         }
 
         return _bug == "returns-true";

@@ -56,19 +56,21 @@ public sealed class ControllerWriteTests
     public void Writes_ThatTheApiAllows_AreStored()
     {
         Assert.Null(Write(CreateAll));
-        Assert.Null(Write(static tx =>
-        {
-            Secret secret = tx.GetByName<Secret>("a")!;
-            Volume volume = tx.GetByName<Volume>("a")!;
-            var labeled = new Annotations { Name = "a", Labels = { ["k"] = "v" } };
-            tx.Update(secret.WithSpec(secret.Spec.WithAnnotations(labeled)));
-            tx.Update(volume.WithSpec(volume.Spec.WithAnnotations(labeled)));
-            tx.Update(tx.GetByName<Resource>("a")!.WithAnnotations(labeled));
-            labeled.Labels.Clear();
-            tx.Remove<Service>(Web(tx).Id);
-            Remove<Network>(tx);
-            Remove<Config>(tx);
-        }));
+        Assert.Null(
+            Write(static tx =>
+            {
+                Secret secret = tx.GetByName<Secret>("a")!;
+                Volume volume = tx.GetByName<Volume>("a")!;
+                var labeled = new Annotations { Name = "a", Labels = { ["k"] = "v" } };
+                tx.Update(secret.WithSpec(secret.Spec.WithAnnotations(labeled)));
+                tx.Update(volume.WithSpec(volume.Spec.WithAnnotations(labeled)));
+                tx.Update(tx.GetByName<Resource>("a")!.WithAnnotations(labeled));
+                labeled.Labels.Clear();
+                tx.Remove<Service>(Web(tx).Id);
+                Remove<Network>(tx);
+                Remove<Config>(tx);
+            })
+        );
 
         Assert.Single(_world.State.GetByName<Secret>("a")!.Spec.Annotations.Labels);
         Assert.Equal("v", _world.State.GetByName<Volume>("a")!.Spec.Annotations.Labels["k"]);
@@ -137,18 +139,53 @@ public sealed class ControllerWriteTests
         var name = new Annotations { Name = "a" };
         string network = tx.Ids.NewId();
         string secret = tx.Ids.NewId();
-        var volume = new VolumeSpec { Annotations = name, Driver = new Driver { Name = "csi" }, AccessMode = new VolumeAccessMode { Mount = new() }, Secrets = { new VolumeSecret { Key = "key", Secret = secret } } };
-        tx.Create(new Network { Id = network, Spec = new NetworkSpec { Annotations = name } });
-        tx.Create(new Secret { Id = secret, Spec = new SecretSpec { Annotations = name, Data = Data } });
-        tx.Create(new Config { Id = tx.Ids.NewId(), Spec = new ConfigSpec { Annotations = name, Data = Data } });
+        var volume = new VolumeSpec
+        {
+            Annotations = name,
+            Driver = new Driver { Name = "csi" },
+            AccessMode = new VolumeAccessMode { Mount = new() },
+            Secrets =
+            {
+                new VolumeSecret { Key = "key", Secret = secret },
+            },
+        };
+        tx.Create(
+            new Network
+            {
+                Id = network,
+                Spec = new NetworkSpec { Annotations = name },
+            }
+        );
+        tx.Create(
+            new Secret
+            {
+                Id = secret,
+                Spec = new SecretSpec { Annotations = name, Data = Data },
+            }
+        );
+        tx.Create(
+            new Config
+            {
+                Id = tx.Ids.NewId(),
+                Spec = new ConfigSpec { Annotations = name, Data = Data },
+            }
+        );
         tx.Create(new Volume { Id = tx.Ids.NewId(), Spec = volume });
         tx.Create(new Api.Objects.Extension { Id = tx.Ids.NewId(), Annotations = name });
-        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = name, Kind = "a" });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = name,
+                Kind = "a",
+            }
+        );
         tx.Create(new Service { Id = tx.Ids.NewId(), Spec = TestWorkload.Service("web", 0, static s => s.Task.Generic.Kind = "custom") });
         ChangeWeb(tx, spec => spec.Task.Networks.Add(new NetworkAttachmentConfig { Target = network }));
     }
 
-    private void Rejects(SpecRule rule, Action<IStoreTransaction> write) => Assert.Equal(rule.Id, Assert.IsType<SwarmException>(Write(write)).Reason);
+    private void Rejects(SpecRule rule, Action<IStoreTransaction> write) =>
+        Assert.Equal(rule.Id, Assert.IsType<SwarmException>(Write(write)).Reason);
 
     private Exception? Write(Action<IStoreTransaction> write)
     {

@@ -67,7 +67,8 @@ public sealed class ExecutorFaultTests
 
         public string RuntimeName => "buggy";
 
-        public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken) => Task.FromResult(Return("Describe", new NodeDescription()));
+        public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken) =>
+            Task.FromResult(Return("Describe", new NodeDescription()));
 
         public Task ConfigureAsync(Node node, CancellationToken cancellationToken) => Return("Configure", Task.CompletedTask);
 

@@ -207,7 +207,11 @@ public sealed class ExtensionPointTests : IDisposable
                     new Config
                     {
                         Id = tx.Ids.NewId(),
-                        Spec = new ConfigSpec { Annotations = new Annotations { Name = greeting.Word }, Data = Google.Protobuf.ByteString.CopyFromUtf8(greeting.Word) },
+                        Spec = new ConfigSpec
+                        {
+                            Annotations = new Annotations { Name = greeting.Word },
+                            Data = Google.Protobuf.ByteString.CopyFromUtf8(greeting.Word),
+                        },
                     }
                 )
             );

@@ -68,7 +68,9 @@ public sealed class PlacementFaultTests
         string old = Assert.Single(_world.Running("odd")).Id;
         _plugin.Bug = bug;
 
-        _world.Cluster.Call(() => _world.Cluster.Client.Services.UpdateAsync("odd", static s => ServiceBuilder.From(s).Limit(memory: "64m")));
+        _world.Cluster.Call(() =>
+            _world.Cluster.Client.Services.UpdateAsync("odd", static s => ServiceBuilder.From(s).Limit(memory: "64m"))
+        );
         _world.RunFor(100);
 
         _world.UntilDegraded(Title);
@@ -114,18 +116,22 @@ public sealed class PlacementFaultTests
 
         public int Weight => Return("getter", null, 1);
 
-        public IReadOnlyList<QueueingHint> QueueingHints => [Return("getter", null, QueueingHint.For<Service>((task, _, _) => Return("hint", task, false)))];
+        public IReadOnlyList<QueueingHint> QueueingHints =>
+            [Return("getter", null, QueueingHint.For<Service>((task, _, _) => Return("hint", task, false)))];
 
-        public string? Filter(PlacementContext context, NodeInfo node) => Return("Filter", context.Task, Has("Explain", context.Task) || Has("hint", context.Task) ? "no license" : null);
+        public string? Filter(PlacementContext context, NodeInfo node) =>
+            Return("Filter", context.Task, Has("Explain", context.Task) || Has("hint", context.Task) ? "no license" : null);
 
         public string Explain(PlacementContext context, string reason, int nodes) => Return("Explain", context.Task, reason);
 
         public int Score(PlacementContext context, NodeInfo node) => Return("Score", context.Task, Has("range", context.Task) ? 101 : 0);
 
-        public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) => Return<GenericResource[]>("Reserve", context.Task, Has("null", context.Task) ? [null!] : []);
+        public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
+            Return<GenericResource[]>("Reserve", context.Task, Has("null", context.Task) ? [null!] : []);
 
         private bool Has(string bug, ClusterTask? task) => Bug == bug && task?.ServiceAnnotations.Name is null or "odd";
 
-        private T Return<T>(string call, ClusterTask? task, T value) => Has(call, task) ? throw new InvalidOperationException($"bug in {call}") : value;
+        private T Return<T>(string call, ClusterTask? task, T value) =>
+            Has(call, task) ? throw new InvalidOperationException($"bug in {call}") : value;
     }
 }
