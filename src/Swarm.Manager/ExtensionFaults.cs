@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Tracks which of the application's extensions are failing on this manager, for the log and the health check. Thread-safe.</summary>
+/// <summary>Tracks which extensions are failing on this manager, for the log and the health check. Thread-safe.</summary>
 internal sealed class ExtensionFaults(ILogger logger)
 {
     public static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);

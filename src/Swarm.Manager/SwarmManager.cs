@@ -129,7 +129,7 @@ public sealed class SwarmManager : IAsyncDisposable
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
 
     /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
-    /// <remarks>Only for other Swarm packages: its commands bypass validation. Applications write through a controller or the client.</remarks>
+    /// <remarks>Only for other Swarm packages: its commands bypass validation. Applications use a controller or the client.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public StoreWriter Writer { get; }
 

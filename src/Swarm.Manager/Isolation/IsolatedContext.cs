@@ -21,7 +21,7 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
 
     public SeededRandom Random => inner.Random;
 
-    /// <summary>Gets or sets whether <see cref="TryUpdate"/> is allowed. A write from OnChanged would hide changes from other controllers.</summary>
+    /// <summary>Gets or sets whether writes are allowed. A write from OnChanged would hide changes from other controllers.</summary>
     public bool CanWrite { get; set; }
 
     /// <summary>Gets or sets whether a deferred write or an overdue timer requires another run.</summary>
