@@ -47,6 +47,7 @@ public sealed class ControllerFaultTests
     [InlineData("timer", "bug in timer")]
     [InlineData("halfway", "bug in halfway")]
     [InlineData("oversized", "make the change smaller")]
+    [InlineData("message", "its Message threw")]
     [InlineData("nested", "never nested")]
     [InlineData("returns-true", "did not become idle")]
     [InlineData("overdue", "did not become idle")]
@@ -76,7 +77,11 @@ public sealed class ControllerFaultTests
         void Add() => _ = writer!.SubmitAsync("test", static tx => CreateConfig(tx, 1));
         ExtendedCluster world = Start(context =>
         {
-            if (context.Head.All<Config>().FirstOrDefault() is { } config && context.TryUpdate(tx => tx.Remove<Config>(config.Id)) && ++turns < Turns)
+            if (
+                context.Head.All<Config>().FirstOrDefault() is { } config
+                && context.TryUpdate(tx => tx.Remove<Config>(config.Id))
+                && ++turns < Turns
+            )
             {
                 Add();
             }
@@ -103,14 +108,18 @@ public sealed class ControllerFaultTests
         Assert.True(world.Cluster.Loop.RunUntil(() => !world.Node.Manager!.Writer.IsLeading, TimeSpan.FromMinutes(1)));
 
         Assert.Empty(world.Node.Manager!.ExtensionProblems);
-        Assert.NotEqual(0, world.CountLines($"bug in {bug}"));
+        Assert.NotEqual(0, world.CountLines(bug));
         world.Until(() => world.Node.Manager.Writer.IsLeading);
     }
 
     private static void CreateConfig(IStoreTransaction tx, int bytes)
     {
         string id = tx.Ids.NewId();
-        var spec = new ConfigSpec { Annotations = new Annotations { Name = id }, Data = ByteString.CopyFrom(new byte[bytes]) };
+        var spec = new ConfigSpec
+        {
+            Annotations = new Annotations { Name = id },
+            Data = ByteString.CopyFrom(new byte[bytes]),
+        };
         tx.Create(new Config { Id = id, Spec = spec });
     }
 
@@ -132,10 +141,14 @@ public sealed class ControllerFaultTests
                 });
             case "oversized":
                 return !context.TryUpdate(static tx => Array.ForEach([400_000, 400_000, 400_000], bytes => CreateConfig(tx, bytes)));
+            case "message":
+                throw new BrokenException();
             case "nested":
                 return !context.TryUpdate(_ => context.TryUpdate(static tx => CreateConfig(tx, 1)));
             case "rewrites" when context.Head.All<Node>().FirstOrDefault() is { Status.State: NodeStatus.Types.State.Ready } node:
-                return !context.TryUpdate(tx => tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { ["run"] = tx.Ids.NewId() } }))));
+                return !context.TryUpdate(tx =>
+                    tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { ["run"] = tx.Ids.NewId() } })))
+                );
         }
 
         return _bug == "returns-true";
@@ -158,5 +171,10 @@ public sealed class ControllerFaultTests
         {
             throw new InvalidOperationException($"bug in {call}");
         }
+    }
+
+    private sealed class BrokenException : Exception
+    {
+        public override string Message => throw new NotSupportedException();
     }
 }
