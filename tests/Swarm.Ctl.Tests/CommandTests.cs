@@ -142,7 +142,9 @@ public sealed class CommandTests
             var claim = new Api.Ext.Claim
             {
                 Work = work,
-                Key = "0", Keyed = new(), NodeId = "n1",
+                Key = "0",
+                Keyed = new(),
+                NodeId = "n1",
                 State = isRunning ? Api.Ext.Claim.Types.State.Running : Api.Ext.Claim.Types.State.Waiting,
             };
             await manager.WriteAsync(tx => Swarm.Manager.ClaimRecords.Write(tx, claim));

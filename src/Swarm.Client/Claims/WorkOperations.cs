@@ -165,7 +165,12 @@ public class WorkOperations
     /// <exception cref="SwarmException">NotFound: the schedule does not exist. ResourceExhausted: its queue is full.</exception>
     public virtual async Task<string> TriggerScheduleAsync(string id, CancellationToken cancellationToken = default)
     {
-        var command = new ClaimCommand { ScheduleId = id, Key = SystemIdGenerator.Instance.NewId(), TriggerSchedule = new() };
+        var command = new ClaimCommand
+        {
+            ScheduleId = id,
+            Key = SystemIdGenerator.Instance.NewId(),
+            TriggerSchedule = new(),
+        };
         await ExecuteAsync(command, cancellationToken);
         return command.Key;
     }
@@ -221,7 +226,12 @@ public class WorkOperations
     /// <returns>The number of jobs that it has not skipped.</returns>
     /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
     public virtual async Task<int> RetryJobsAsync(string work, IEnumerable<string> ids, CancellationToken cancellationToken = default) =>
-        await ChangeJobsAsync(new ClaimCommand { Retry = new() }, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
+        await ChangeJobsAsync(
+            new ClaimCommand { Retry = new() },
+            await ResolveQueueAsync(work, cancellationToken),
+            [.. ids],
+            cancellationToken
+        );
 
     /// <summary>Deletes some failed jobs. One that is not failed stays.</summary>
     /// <param name="work">The id or the name of the queue.</param>
@@ -233,7 +243,13 @@ public class WorkOperations
         string work,
         IEnumerable<string> ids,
         CancellationToken cancellationToken = default
-    ) => await ChangeJobsAsync(new ClaimCommand { DeleteIfFailed = new() }, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
+    ) =>
+        await ChangeJobsAsync(
+            new ClaimCommand { DeleteIfFailed = new() },
+            await ResolveQueueAsync(work, cancellationToken),
+            [.. ids],
+            cancellationToken
+        );
 
     /// <summary>Cancels a job, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -426,7 +442,12 @@ public class WorkOperations
 
         // Leader-only work is stored as one shard.
         string storedKey = work.Kind == WorkKind.LeaderOnly && key.Length == 0 ? "0" : key;
-        var command = new ClaimCommand { Work = work.Id, Key = storedKey, Get = new() };
+        var command = new ClaimCommand
+        {
+            Work = work.Id,
+            Key = storedKey,
+            Get = new(),
+        };
         ClaimResult result = await ExecuteAsync(command, cancellationToken);
         string noun = work.Kind == WorkKind.Queue ? "job" : "key";
         return result.Claim ?? throw NotFound(work, $"{ClaimIds.Describe(work.Id)} has no {noun} '{key}'");

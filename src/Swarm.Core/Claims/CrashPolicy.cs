@@ -23,7 +23,8 @@ public static class CrashPolicy
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
 
     /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
-    public static int CountLostHosts(this Claim claim) => claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
+    public static int CountLostHosts(this Claim claim) =>
+        claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
 
     /// <summary>Gets how long a suspect must run without a crash: from 15 seconds to 4 minutes.</summary>
     public static TimeSpan GetProbation(uint doublings) => TimeSpan.FromSeconds(15 << (int)Math.Min(doublings, MaxDoublings));

@@ -11,7 +11,12 @@ public static class JobClaims
     /// <summary>Creates a waiting job that shares no mutable state with its spec.</summary>
     public static Claim Create(string work, string id, JobSpec spec)
     {
-        var claim = new Claim { Work = work, Key = id, Job = new() };
+        var claim = new Claim
+        {
+            Work = work,
+            Key = id,
+            Job = new(),
+        };
         Apply(claim, spec);
         return claim;
     }
@@ -33,5 +38,6 @@ public static class JobClaims
     }
 
     /// <summary>Gets whether no group, batch, schedule or other job waits for the end of a job.</summary>
-    public static bool IsIndependent(this Claim claim) => claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
+    public static bool IsIndependent(this Claim claim) =>
+        claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
 }

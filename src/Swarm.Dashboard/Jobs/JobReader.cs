@@ -112,7 +112,8 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
         JobRecord job = details.Job.Job;
         JobBatch.Types.Counts? ended = job.BatchCounts ?? details.Batch?.Ended;
         JobBatch? open = job.BatchCounts is null ? details.Batch : null;
-        return new JobPage(ClaimRows.Create(details.Job, privacy),
+        return new JobPage(
+            ClaimRows.Create(details.Job, privacy),
             details.IsStored,
             [.. details.Runs.Select(run => CreateRow(run, details))],
             details.HasData && privacy.CanRead ? ReadData(job) : null

@@ -81,7 +81,13 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public void SetGone() => _isGone = true;
 
     /// <summary>Creates a command that identifies this holder. The caller adds the action. Thread-safe.</summary>
-    public ClaimCommand CreateReport() => new() { Work = claim.Work, Key = claim.Key, FencingToken = claim.FencingToken };
+    public ClaimCommand CreateReport() =>
+        new()
+        {
+            Work = claim.Work,
+            Key = claim.Key,
+            FencingToken = claim.FencingToken,
+        };
 
     /// <summary>Creates the report that gives the claim back without counting a failure.</summary>
     public ClaimCommand CreateRelease(long delayMs = 0) => CreateReport().WithReleased(new() { DelayMs = delayMs, Run = Measured });

@@ -80,7 +80,15 @@ internal sealed partial class ClaimRunner
             while (true)
             {
                 using ClaimWatchers.Watcher watcher = _watchers.Add(ClaimIds.Of(work, key));
-                Claim? claim = await CallAsync(new ClaimCommand { Work = work, Key = key, Watch = new() }, cancellationToken);
+                Claim? claim = await CallAsync(
+                    new ClaimCommand
+                    {
+                        Work = work,
+                        Key = key,
+                        Watch = new(),
+                    },
+                    cancellationToken
+                );
                 if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(claim))
                 {
                     return claim;

@@ -36,7 +36,8 @@ internal sealed partial class ClaimRunner
 
         return report;
 
-        ClaimCommand CreateSurvival(bool isFinal) => isFinal ? run.CreateReport().WithClearCrashes(new()) : run.CreateReport().WithSurvived(new());
+        ClaimCommand CreateSurvival(bool isFinal) =>
+            isFinal ? run.CreateReport().WithClearCrashes(new()) : run.CreateReport().WithSurvived(new());
 
         ITimer ReportAfter(TimeSpan time, bool isFinal) =>
             Mailbox.Time.CreateTimer(_ => Report(CreateSurvival(isFinal)), null, time, Timeout.InfiniteTimeSpan);

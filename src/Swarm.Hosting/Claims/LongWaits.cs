@@ -33,7 +33,8 @@ internal sealed class LongWaits
         (ClaimRun? Caller, Claim Wanted)[] all = [.. _waits.Values];
         if (
             isStarting
-            && all.Select(static w => w.Wanted).Where(static c => c.Explanation?.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of) is { } early
+            && all.Select(static w => w.Wanted).Where(static c => c.Explanation?.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of)
+                is { } early
         )
         {
             yield return (

@@ -48,7 +48,9 @@ public sealed class JobInfo
             Host = claim.Job.LastRun is { Host: { Length: > 0 } host } ? host : null,
             Failures = (int)claim.Failures,
             Error = claim.Error.Length == 0 ? null : JobError.Of(claim.Error, claim.Job.ErrorType),
-            Progress = claim.Explanation.Progress is { } progress ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text } : null,
+            Progress = claim.Explanation.Progress is { } progress
+                ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text }
+                : null,
         };
 }
 

@@ -162,7 +162,12 @@ public class JobQueue
 
         Task DeleteIfFailedAsync(Claim claim) =>
             _sink.SendAsync(
-                new ClaimCommand { Work = _work, Key = claim.Key, DeleteIfFailed = new() },
+                new ClaimCommand
+                {
+                    Work = _work,
+                    Key = claim.Key,
+                    DeleteIfFailed = new(),
+                },
                 cancellationToken
             );
     }
@@ -170,12 +175,14 @@ public class JobQueue
     /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. The schedule of <c>AddSchedule</c> skips its planned times.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => _sink.SendAsync(new ClaimCommand { Work = _work, Pause = new() }, cancellationToken);
+    public virtual Task PauseAsync(CancellationToken cancellationToken = default) =>
+        _sink.SendAsync(new ClaimCommand { Work = _work, Pause = new() }, cancellationToken);
 
     /// <summary>Ends the pause of the queue.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => _sink.SendAsync(new ClaimCommand { Work = _work, Resume = new() }, cancellationToken);
+    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) =>
+        _sink.SendAsync(new ClaimCommand { Work = _work, Resume = new() }, cancellationToken);
 
     private ClaimCommand Target(string id) => new() { Work = _work, Key = ClaimArguments.CheckKey(id) };
 }

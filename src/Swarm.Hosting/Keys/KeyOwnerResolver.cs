@@ -35,7 +35,15 @@ internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<SwarmNodeOpt
     {
         if (
             claimId.Split('/', 3) is not [_, var name, var key]
-            || await runner.CallAsync(ClaimCommand.Types.Action.Get, ClaimIds.OfWork(WorkKind.Keyed, name), key, cancellationToken)
+            || await runner.CallAsync(
+                new ClaimCommand
+                {
+                    Work = ClaimIds.OfWork(WorkKind.Keyed, name),
+                    Key = key,
+                    Get = new(),
+                },
+                cancellationToken
+            )
                 is not { } claim
         )
         {

@@ -85,7 +85,11 @@ internal sealed partial class ClaimCommandBatch
             bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
             if (!isDeleted && Keeps(sent.IfExists, state))
             {
-                if (state is State.Waiting or State.Running && sent.WaitsForBatch && stored.Job is { WaitsForBatch: false, BatchCounts: null })
+                if (
+                    state is State.Waiting or State.Running
+                    && sent.WaitsForBatch
+                    && stored.Job is { WaitsForBatch: false, BatchCounts: null }
+                )
                 {
                     throw WrongState(stored, "exists, and is not the job of a batch. Use another id");
                 }
@@ -123,7 +127,7 @@ internal sealed partial class ClaimCommandBatch
 
     private WorkStatus GetQueue(string id)
     {
-        if ( FindWork(id) is null)
+        if (FindWork(id) is null)
         {
             _work.Add(id, LeaseWrites.CreateQueue(claims.Store, id, caller.NodeId));
         }
@@ -146,7 +150,10 @@ internal sealed partial class ClaimCommandBatch
     private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, JobSpec job)
     {
         JobRecord old = stored.Job;
-        int? replacedBytes = stored.State == State.Running ? old.Next?.Arguments.Length + old.Next?.Headers.Length : old.Arguments.Length + old.Headers.Length;
+        int? replacedBytes =
+            stored.State == State.Running
+                ? old.Next?.Arguments.Length + old.Next?.Headers.Length
+                : old.Arguments.Length + old.Headers.Length;
         bool grows = replacedBytes is null || job.Arguments.Length + job.Headers.Length > replacedBytes;
         return grows ? FindByteLimit(work, ClaimRules.Of(work.Work)) : null;
     }

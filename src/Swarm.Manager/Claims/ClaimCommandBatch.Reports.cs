@@ -29,7 +29,9 @@ internal sealed partial class ClaimCommandBatch
         LabelValues.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the type of the error is too long");
         LabelValues.Require(
             run is not { Error.Length: > ClaimLimits.MaxMessagesLength }
-                && failure is null or { Error.Length: <= ClaimLimits.MaxErrorLength, StackTrace.Length: <= ClaimLimits.MaxStackTraceLength },
+                && failure
+                    is null
+                        or { Error.Length: <= ClaimLimits.MaxErrorLength, StackTrace.Length: <= ClaimLimits.MaxStackTraceLength },
             "the exception is too large"
         );
     }
@@ -93,7 +95,10 @@ internal sealed partial class ClaimCommandBatch
     private Claim RequireHeld(Claim? stored, ClaimCommand report, string consequence) =>
         IsLastHolder(stored, report) && stored.State == State.Running
             ? stored
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{DescribeTarget(report)} no longer belongs to this host, so {consequence}");
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{DescribeTarget(report)} no longer belongs to this host, so {consequence}"
+            );
 
     private void SaveCheckpoint(Claim stored, ClaimCommand.Types.Checkpoint sent)
     {
@@ -155,7 +160,9 @@ internal sealed partial class ClaimCommandBatch
         {
             stored.Job.UnreadableBy.Add(holder.ProcessId);
             _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
-            return _leases.Exists(lease => !stored.Job.UnreadableBy.Contains(lease.ProcessId) && lease.Offers.Any(o => o.Work == stored.Work));
+            return _leases.Exists(lease =>
+                !stored.Job.UnreadableBy.Contains(lease.ProcessId) && lease.Offers.Any(o => o.Work == stored.Work)
+            );
         }
 
         return false;
@@ -213,9 +220,16 @@ internal sealed partial class ClaimCommandBatch
 
         JobRecord job = stored.Job;
         int bytes = job.Arguments.Length + job.Headers.Length + success.Result.Length;
-        JobRun? details = success.Run is { HasData: true } && bytes <= ClaimLimits.MaxHistoryDataBytes
-            ? new JobRun { HasData = true, Arguments = job.Arguments, Headers = job.Headers, Result = success.Result }
-            : null;
+        JobRun? details =
+            success.Run is { HasData: true } && bytes <= ClaimLimits.MaxHistoryDataBytes
+                ? new JobRun
+                {
+                    HasData = true,
+                    Arguments = job.Arguments,
+                    Headers = job.Headers,
+                    Result = success.Result,
+                }
+                : null;
         job.Result = success.Result;
         job.Arguments = ByteString.Empty;
         job.Headers = ByteString.Empty;

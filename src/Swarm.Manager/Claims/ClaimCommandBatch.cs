@@ -78,7 +78,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         return ClaimRules.Of(command.Work);
     }
 
-    private static void ValidateDelay(long milliseconds) => LabelValues.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
+    private static void ValidateDelay(long milliseconds) =>
+        LabelValues.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
 
@@ -106,7 +107,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             RequireEnqueueOrRead(command);
         }
 
-        if (action is >= Action.SetSchedule and <= Action.TriggerSchedule)
+        if (
+            action is Action.SetSchedule or Action.RemoveSchedule or Action.PauseSchedule or Action.ResumeSchedule or Action.TriggerSchedule
+        )
         {
             return ChangeSchedule(command);
         }
@@ -164,7 +167,10 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     {
         if (
             command.ActionCase is not (Action.Enqueue or Action.Get)
-            || command.Enqueue is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting } or { WaitsForBatch: true } or { Batch.Length: > 0 }
+            || command.Enqueue
+                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
+                    or { WaitsForBatch: true }
+                    or { Batch.Length: > 0 }
             || ClaimIds.GetKind(command.Work) != WorkKind.Queue
         )
         {
@@ -239,7 +245,14 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             return ToResult(limit);
         }
 
-        Claim claim = rules.IsHeldByCaller ? CreateLock(command) : new Claim { Work = command.Work, Key = command.Key, Keyed = new() };
+        Claim claim = rules.IsHeldByCaller
+            ? CreateLock(command)
+            : new Claim
+            {
+                Work = command.Work,
+                Key = command.Key,
+                Keyed = new(),
+            };
         AddBytes(work, claims.Enqueue(claim));
         work.Waiting++;
         return Success;

@@ -83,10 +83,13 @@ internal static class ClaimRestore
     private static RestoreMerge Merge(JobSchedule stored, JobSchedule restored)
     {
         JobSchedule merged =
-            stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Work, stored.Job, stored.ChangedMs) : stored.Clone();
+            stored.Runs == 0
+                ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Work, stored.Job, stored.ChangedMs)
+                : stored.Clone();
         merged.IsDeclared = stored.IsDeclared;
         merged.IsPaused = stored.IsPaused || restored.IsPaused;
-        bool isSame = stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Work == restored.Work && stored.Job.Equals(restored.Job));
+        bool isSame =
+            stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Work == restored.Work && stored.Job.Equals(restored.Job));
         return new RestoreMerge(
             merged.Equals(stored) ? null : tx => ClaimRecords.Write(tx, merged),
             isSame ? null : $"the schedule '{stored.Id}' has another rule or another job"

@@ -10,7 +10,11 @@ internal sealed class ClaimRules
 {
     public static readonly ClaimRules Queue = new(
         WorkKind.Queue,
-        Action.Enqueue, Action.Succeeded, Action.Unreadable, Action.Delete, Action.DeleteIfFailed,
+        Action.Enqueue,
+        Action.Succeeded,
+        Action.Unreadable,
+        Action.Delete,
+        Action.DeleteIfFailed,
         Action.Retry,
         Action.Pause,
         Action.Resume,
@@ -19,7 +23,8 @@ internal sealed class ClaimRules
         Action.Checkpoint,
         Action.Started,
         Action.Starting,
-        Action.Survived, Action.ClearCrashes,
+        Action.Survived,
+        Action.ClearCrashes,
         Action.Progress,
         Action.CloseBatch
     )
@@ -28,14 +33,29 @@ internal sealed class ClaimRules
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules Keyed = new(WorkKind.Keyed, Action.AddKey, Action.Retry, Action.Checkpoint, Action.Starting, Action.Survived, Action.ClearCrashes)
+    private static readonly ClaimRules Keyed = new(
+        WorkKind.Keyed,
+        Action.AddKey,
+        Action.Retry,
+        Action.Checkpoint,
+        Action.Starting,
+        Action.Survived,
+        Action.ClearCrashes
+    )
     {
         IsKeySet = true,
         Spreads = true,
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules LeaderOnly = new(WorkKind.LeaderOnly, Action.Returned, Action.Retry, Action.Starting, Action.Survived, Action.ClearCrashes)
+    private static readonly ClaimRules LeaderOnly = new(
+        WorkKind.LeaderOnly,
+        Action.Returned,
+        Action.Retry,
+        Action.Starting,
+        Action.Survived,
+        Action.ClearCrashes
+    )
     {
         IsSingleton = true,
         Spreads = true,
@@ -89,5 +109,6 @@ internal sealed class ClaimRules
 
     /// <summary>Gets whether this kind of work supports an action.</summary>
     public bool Has(Action action) =>
-        action is Action.Get or Action.Cancel or Action.Revoke or Action.RemoveWork or Action.Failed or Action.Released || _ownActions.Contains(action);
+        action is Action.Get or Action.Cancel or Action.Revoke or Action.RemoveWork or Action.Failed or Action.Released
+        || _ownActions.Contains(action);
 }

@@ -108,7 +108,10 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
 
         // A free host would not help a claim that waits for a running one of its group.
-        if (claim.Explanation.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit && _heldOfGroup.ContainsKey((claim.Work, ClaimRecords.GetGroup(claim))))
+        if (
+            claim.Explanation.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit
+            && _heldOfGroup.ContainsKey((claim.Work, ClaimRecords.GetGroup(claim)))
+        )
         {
             claim.Explanation.WaitReason = WaitReason.Group;
         }
@@ -245,8 +248,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private static bool IsOpen(Claim? claim) => claim is { State: State.Waiting or State.Running };
 
     private bool IsPlainSuccess(ClaimCommand command) =>
-        command.Succeeded is not null && _held.GetValueOrDefault(ClaimIds.Of(command)) is { } held
-        && held.IsIndependent();
+        command.Succeeded is not null && _held.GetValueOrDefault(ClaimIds.Of(command)) is { } held && held.IsIndependent();
 
     private void OnWork(WorkStatus work, ChangeAction action)
     {

@@ -108,7 +108,8 @@ internal sealed partial class ClaimTransaction
 
     private static bool IsUndecided(Claim claim) => claim.CountLostHosts() >= ClaimLimits.MaxDeaths && ClaimRules.Of(claim.Work).IsEndless;
 
-    private static void CountDeaths(CrashRecord crashes) => crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
+    private static void CountDeaths(CrashRecord crashes) =>
+        crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
 
     private static void DropLostHost(Claim claim, string leaseId)
     {

@@ -201,15 +201,19 @@ internal sealed partial class ClaimTransaction
                 {
                     Work = queue.Work,
                     Key = NextNumber(above: 0).ToString(CultureInfo.InvariantCulture),
-                    Job = new() { Arguments = failed.Job.Arguments,
-                    Headers = failed.Job.Headers,
-                    TraceParent = failed.Job.TraceParent,
-                    Partition = failed.Job.Partition,
-                    Failure = new()
+                    Job = new()
                     {
-                        Key = failed.Key,
-                        Error = failed.Error,
-                        ErrorType = failed.Job.ErrorType, }, },
+                        Arguments = failed.Job.Arguments,
+                        Headers = failed.Job.Headers,
+                        TraceParent = failed.Job.TraceParent,
+                        Partition = failed.Job.Partition,
+                        Failure = new()
+                        {
+                            Key = failed.Key,
+                            Error = failed.Error,
+                            ErrorType = failed.Job.ErrorType,
+                        },
+                    },
                 }
             );
         }

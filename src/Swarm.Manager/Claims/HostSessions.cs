@@ -115,7 +115,12 @@ internal static class HostSessions
 
     private static Claim Summarize(Claim claim)
     {
-        var summary = new Claim { Work = claim.Work, State = claim.State, Explanation = new() };
+        var summary = new Claim
+        {
+            Work = claim.Work,
+            State = claim.State,
+            Explanation = new(),
+        };
         return claim.KindCase switch
         {
             Claim.KindOneofCase.Job => summary.WithJob(new()),

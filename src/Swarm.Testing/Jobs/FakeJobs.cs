@@ -160,12 +160,16 @@ public sealed class FakeJobs
             Claim? next = _waiting.Find(claim =>
                 (!claim.Job.WaitsForBatch || _closedBatches.Contains(ClaimIds.Of(claim)))
                 && !_failed.Exists(other => claim.Job.After == ClaimIds.Of(other))
-                && !_waiting.Exists(other => other.Job.Batch == ClaimIds.Of(claim) || (claim.Job.After.Length > 0 && claim.Job.After == ClaimIds.Of(other)))
+                && !_waiting.Exists(other =>
+                    other.Job.Batch == ClaimIds.Of(claim) || (claim.Job.After.Length > 0 && claim.Job.After == ClaimIds.Of(other))
+                )
             );
             if (next is not null)
             {
                 _waiting.Remove(next);
-                next.Job.BatchCounts = next.Job.WaitsForBatch ? new() { Succeeded = Count(_succeeded, next), Failed = Count(_failed, next) } : null;
+                next.Job.BatchCounts = next.Job.WaitsForBatch
+                    ? new() { Succeeded = Count(_succeeded, next), Failed = Count(_failed, next) }
+                    : null;
             }
 
             return next;
@@ -182,7 +186,8 @@ public sealed class FakeJobs
             {
                 switch (command.ActionCase)
                 {
-                    case ClaimAction.Enqueue when jobs._succeeded.Concat(jobs._failed).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
+                    case ClaimAction.Enqueue
+                        when jobs._succeeded.Concat(jobs._failed).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             "the batch has ended, so it accepts no more jobs"

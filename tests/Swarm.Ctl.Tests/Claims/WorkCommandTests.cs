@@ -90,7 +90,8 @@ public sealed class WorkCommandTests
                 new Claim
                 {
                     Work = "queue/mail",
-                    Key = "d", Job = new(),
+                    Key = "d",
+                    Job = new(),
                     DelayMs = TimeSpan.MillisecondsPerDay,
                 }
             )
@@ -120,7 +121,8 @@ public sealed class WorkCommandTests
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Work = "queue/report", Job = new() { KeepMs = 3_600_000 },
+            Work = "queue/report",
+            Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
         };
@@ -242,7 +244,15 @@ public sealed class WorkCommandTests
                     Running = 1,
                 }
             );
-            ClaimRecords.Write(tx, new Claim { Work = "queue/mail", Key = "a", Job = new() });
+            ClaimRecords.Write(
+                tx,
+                new Claim
+                {
+                    Work = "queue/mail",
+                    Key = "a",
+                    Job = new(),
+                }
+            );
             ClaimRecords.Write(tx, Failed("b"));
             ClaimRecords.Write(tx, Failed("c"));
             ClaimRecords.Write(tx, OfHost("leader/billing", "0", State.Running));
@@ -275,7 +285,8 @@ public sealed class WorkCommandTests
         new()
         {
             Work = "queue/mail",
-            Key = id, Job = new(),
+            Key = id,
+            Job = new(),
             State = State.Failed,
             FailedNodeId = "n1",
             Failures = 4,
@@ -292,6 +303,11 @@ public sealed class WorkCommandTests
             LeaseId = "l1",
             NodeId = "n1",
         };
-        return work.Split('/')[0] switch { "queue" => claim.WithJob(new()), "lock" => claim.WithLock(new() { Name = lockName }), _ => claim.WithKeyed(new()), };
+        return work.Split('/')[0] switch
+        {
+            "queue" => claim.WithJob(new()),
+            "lock" => claim.WithLock(new() { Name = lockName }),
+            _ => claim.WithKeyed(new()),
+        };
     }
 }

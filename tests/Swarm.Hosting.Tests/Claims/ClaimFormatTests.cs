@@ -13,7 +13,12 @@ namespace Swarm.Hosting.Tests.Claims;
 public sealed class ClaimFormatTests : IDisposable
 {
     private const string Queue = "queue/mail";
-    private static readonly ClaimCommand Target = new() { Work = Queue, Key = "a", ScheduleId = "a" };
+    private static readonly ClaimCommand Target = new()
+    {
+        Work = Queue,
+        Key = "a",
+        ScheduleId = "a",
+    };
 
     private readonly ClaimWorld _world = new();
 
@@ -29,7 +34,15 @@ public sealed class ClaimFormatTests : IDisposable
 
         Rejects(Target, "incompatible version");
         Rejects(Target.WithEnqueue(new()), "has no job");
-        Rejects(Target.WithSetSchedule(new() { Rule = new() { Expression = "@daily", TimeZone = "UTC" } }), "has no job");
+        Rejects(
+            Target.WithSetSchedule(
+                new()
+                {
+                    Rule = new() { Expression = "@daily", TimeZone = "UTC" },
+                }
+            ),
+            "has no job"
+        );
         Rejects(Target.WithAddKey(new()), "has no action AddKey");
         Rejects(Target.WithAcquireLock(new() { Name = "a" }), "has no action AcquireLock");
         Rejects(Target.WithWork("key/tenant").WithEnqueue(new() { Job = new() }), "has no action Enqueue");
@@ -64,11 +77,25 @@ public sealed class ClaimFormatTests : IDisposable
             new() { Work = Queue, Job = new() },
             new() { Work = "key/tenant", Keyed = new() },
             new() { Work = "leader/report", Keyed = new() },
-            new() { Work = ClaimIds.Locks, Lock = new() { Name = "a" } },
+            new()
+            {
+                Work = ClaimIds.Locks,
+                Lock = new() { Name = "a" },
+            },
         ];
 
         // No host follows this lease, so only the commands change its claims.
-        Write(tx => ClaimRecords.Write(tx, new HostLease { Id = "idle", NodeId = node, DurationMs = 3_600_000 }));
+        Write(tx =>
+            ClaimRecords.Write(
+                tx,
+                new HostLease
+                {
+                    Id = "idle",
+                    NodeId = node,
+                    DurationMs = 3_600_000,
+                }
+            )
+        );
         foreach (Claim kind in kinds)
         {
             foreach (ClaimAction action in Enum.GetValues<ClaimAction>().Except([ClaimAction.None]))
@@ -79,7 +106,12 @@ public sealed class ClaimFormatTests : IDisposable
                 Exception? error = Record.Exception(() => _world.Send(0, action, held));
 
                 Assert.True(
-                    error is null or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.FailedPrecondition or SwarmErrorCode.NotFound },
+                    error
+                        is null
+                            or SwarmException
+                            {
+                                Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.FailedPrecondition or SwarmErrorCode.NotFound
+                            },
                     $"{action} on {kind.Work}: {error}"
                 );
             }
@@ -94,7 +126,10 @@ public sealed class ClaimFormatTests : IDisposable
         _world.RunFor(1);
         byte[] unknownField = [0x78, 1];
 
-        _world.Send(0, Target.WithEnqueue(new() { Job = JobSpec.Parser.ParseFrom(unknownField), IfExists = ClaimCommand.Types.IfExists.Replace }));
+        _world.Send(
+            0,
+            Target.WithEnqueue(new() { Job = JobSpec.Parser.ParseFrom(unknownField), IfExists = ClaimCommand.Types.IfExists.Replace })
+        );
 
         Assert.Equal(0, _world.Claims(Queue)[0].Job.Next.CalculateSize());
     }
@@ -103,19 +138,51 @@ public sealed class ClaimFormatTests : IDisposable
     public void RemoveData_ClearsEveryPayloadField()
     {
         ByteString data = ByteString.CopyFromUtf8("secret");
-        var job = new JobRecord { Arguments = data, Headers = data, Checkpoint = data, Result = data, Next = new() { Arguments = data } };
+        var job = new JobRecord
+        {
+            Arguments = data,
+            Headers = data,
+            Checkpoint = data,
+            Result = data,
+            Next = new() { Arguments = data },
+        };
 
         Assert.Equal(new JobRecord(), ClaimExplanation.RemoveData(new Claim { Job = job }).Job);
         Assert.Equal(new KeyRecord(), ClaimExplanation.RemoveData(new Claim { Keyed = new() { Checkpoint = data } }).Keyed);
-        Assert.Equal(new JobSpec(), ClaimExplanation.RemoveData(new JobSchedule { Job = new() { Arguments = data, Headers = data } }, []).Job);
+        Assert.Equal(
+            new JobSpec(),
+            ClaimExplanation
+                .RemoveData(
+                    new JobSchedule
+                    {
+                        Job = new() { Arguments = data, Headers = data },
+                    },
+                    []
+                )
+                .Job
+        );
     }
 
     [Fact]
     public void Lock_IsTaken_TheRequestIsBusyAndNotFailed()
     {
         string node = _world.Start(hosts: 1).Leader.Node.NodeId;
-        Write(tx => ClaimRecords.Write(tx, new HostLease { Id = "idle", NodeId = node, DurationMs = 3_600_000 }));
-        var request = new ClaimCommand { Work = ClaimIds.Locks, AcquireLock = new() { Name = "a", OnlyIfFree = true } };
+        Write(tx =>
+            ClaimRecords.Write(
+                tx,
+                new HostLease
+                {
+                    Id = "idle",
+                    NodeId = node,
+                    DurationMs = 3_600_000,
+                }
+            )
+        );
+        var request = new ClaimCommand
+        {
+            Work = ClaimIds.Locks,
+            AcquireLock = new() { Name = "a", OnlyIfFree = true },
+        };
 
         _world.Send(0, request.WithKey("idle/1"));
         _world.Send(0, request.WithKey("idle/2"));
@@ -130,7 +197,12 @@ public sealed class ClaimFormatTests : IDisposable
     public void Record_FromAnIncompatibleVersion_FailsToLoad(string kind)
     {
         byte[] untyped = [0x0a, 10, .. "queue/mail"u8];
-        var resource = new Resource { Id = "old", Kind = kind, Payload = new() { Value = ByteString.CopyFrom(untyped) } };
+        var resource = new Resource
+        {
+            Id = "old",
+            Kind = kind,
+            Payload = new() { Value = ByteString.CopyFrom(untyped) },
+        };
 
         SwarmException error = Assert.Throws<SwarmException>(() => ClaimRestore.GetOrder(resource));
 
@@ -139,9 +211,19 @@ public sealed class ClaimFormatTests : IDisposable
 
     [Fact]
     public void Write_ExplainedOrMismatchedClaim_Throws() =>
-        Assert.All([new Claim { Work = Queue, Job = new(), Explanation = new() }, new Claim { Work = Queue, Keyed = new() }], static claim =>
-            Assert.Throws<ArgumentException>(() => ClaimRecords.Write(tx: null!, claim))
+        Assert.All(
+            [
+                new Claim
+                {
+                    Work = Queue,
+                    Job = new(),
+                    Explanation = new(),
+                },
+                new Claim { Work = Queue, Keyed = new() },
+            ],
+            static claim => Assert.Throws<ArgumentException>(() => ClaimRecords.Write(tx: null!, claim))
         );
 
-    private void Write(Action<Store.IStoreTransaction> change) => _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", change));
+    private void Write(Action<Store.IStoreTransaction> change) =>
+        _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", change));
 }

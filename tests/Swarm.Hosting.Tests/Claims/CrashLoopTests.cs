@@ -161,7 +161,9 @@ public sealed class CrashLoopTests
             world.RunFor(14);
             Assert.Equal(all, world.Running);
             world.RunFor(610);
-            Assert.All(world.Claims, static claim => Assert.True(claim.Crashes is null or { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 }));
+            Assert.All(world.Claims, static claim =>
+                Assert.True(claim.Crashes is null or { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 })
+            );
         }
     }
 

@@ -176,11 +176,7 @@ public sealed class HostSessionTests : IDisposable
     public void Call_WithManyDistinctErrors_ExecutesAPrefix_AndRepeatsItsResults()
     {
         _world.Start(hosts: 1);
-        ClaimCommand[] commands =
-        [
-            CreateAdd("a"),
-            .. Enumerable.Range(0, 900).Select(static i => CreateAdd($"{i}").WithRetry(new())),
-        ];
+        ClaimCommand[] commands = [CreateAdd("a"), .. Enumerable.Range(0, 900).Select(static i => CreateAdd($"{i}").WithRetry(new()))];
 
         ClaimResults first = Write(GetSession(0).Id, commands);
         _world.RunFor(1);
@@ -213,10 +209,7 @@ public sealed class HostSessionTests : IDisposable
     public void Retry_WithAnIdempotencyKey_SkipsTheWrite_AndReadsTheWholeJob()
     {
         _world.Start(hosts: 1).Enqueue("a");
-        var call = new ClaimCommands
-        {
-            Commands = { CreateAdd("").WithPause(new()), CreateAdd("a").WithGet(new()) },
-        };
+        var call = new ClaimCommands { Commands = { CreateAdd("").WithPause(new()), CreateAdd("a").WithGet(new()) } };
         Metadata headers = [new Metadata.Entry(RetryProtocol.KeyHeader, "key")];
         Send();
         _world.Call(0, static c => c.Mails.ResumeAsync());
@@ -231,7 +224,9 @@ public sealed class HostSessionTests : IDisposable
     private static ClaimCommand CreateAdd(string key) =>
         new()
         {
-            Work = "queue/mail", Key = key, Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") } },
+            Work = "queue/mail",
+            Key = key,
+            Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") } },
         };
 
     private void StartWithSender()

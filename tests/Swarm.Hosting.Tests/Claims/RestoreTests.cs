@@ -290,7 +290,9 @@ public sealed class RestoreTests : IDisposable
         [
             .. world
                 .Claims("queue/mail")
-                .Select(static c => $"{c.Key} {c.State} {c.Position} {c.Job.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Job.Arguments.Length} {c.Job.Result.Length}"),
+                .Select(static c =>
+                    $"{c.Key} {c.State} {c.Position} {c.Job.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Job.Arguments.Length} {c.Job.Result.Length}"
+                ),
             .. Enumerable.Range(0, Shards).Select(shard => $"shard {shard}: {Owner(world, $"{shard}").Context.Checkpoint}"),
             $"{world.State.All<ClusterTask>().Count(static task => task is { DesiredState: Api.TaskState.Running, Status.State: Api.TaskState.Running })} replicas",
         ];

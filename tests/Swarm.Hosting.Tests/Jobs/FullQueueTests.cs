@@ -168,7 +168,15 @@ public sealed class FullQueueTests : IDisposable
         Assert.Null(TryEnqueue(count: 2, bytes: 1));
 
         SwarmException error = Assert.Throws<SwarmException>(() =>
-            _world.Send(0, new ClaimCommand { Work = "queue/mail", Key = "manual", Enqueue = new() { Job = new() } })
+            _world.Send(
+                0,
+                new ClaimCommand
+                {
+                    Work = "queue/mail",
+                    Key = "manual",
+                    Enqueue = new() { Job = new() },
+                }
+            )
         );
 
         Assert.Contains("The limit is 2.", error.Message, StringComparison.Ordinal);

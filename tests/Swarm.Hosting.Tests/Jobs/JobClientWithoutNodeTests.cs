@@ -46,7 +46,9 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             {
                 new ClaimCommand
                 {
-                    Work = "queue/mail", Key = "7", Get = new(),
+                    Work = "queue/mail",
+                    Key = "7",
+                    Get = new(),
                 },
             },
         };

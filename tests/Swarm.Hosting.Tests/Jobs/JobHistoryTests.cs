@@ -47,8 +47,11 @@ public sealed class JobHistoryTests : IDisposable
         JobDetails job = Get("a");
         JobRun run = Assert.Single(job.Runs);
         Assert.Empty(_world.Claims("queue/mail"));
-        Assert.True(job is { IsStored: false, HasData: true, Job: { State: State.Succeeded, Partition: "acme" } });
-        Assert.Equal(("""{"to":"ann"}""", "sent"), (job.Job.Job.Arguments.ToStringUtf8().ToLowerInvariant(), job.Job.Job.Result.ToStringUtf8().Trim('"')));
+        Assert.True(job is { IsStored: false, HasData: true, Job: { State: State.Succeeded, Job.Partition: "acme" } });
+        Assert.Equal(
+            ("""{"to":"ann"}""", "sent"),
+            (job.Job.Job.Arguments.ToStringUtf8().ToLowerInvariant(), job.Job.Job.Result.ToStringUtf8().Trim('"'))
+        );
         Assert.Equal((_world.Mails[0].Host.Name, 3_000), (run.Host, run.DurationMs));
         Assert.InRange(run.AddedMs - added, 0, 100);
         Assert.InRange(run.WaitedMs, 5_000, 5_200);
@@ -68,7 +71,7 @@ public sealed class JobHistoryTests : IDisposable
         _world.Enqueue(new string('x', length), new() { Id = "a" });
         _world.RunFor(PastRetention);
 
-        Assert.True(Get("a") is { HasData: false, Job: { State: State.Succeeded, Data.IsEmpty: true } });
+        Assert.True(Get("a") is { HasData: false, Job: { State: State.Succeeded, Job.Arguments.IsEmpty: true } });
         Assert.DoesNotContain(_world.State.ResourcesByKind(HistoryRecords.Kind), static r => r.Payload.Value.Span.IndexOf("xxxxx"u8) >= 0);
     }
 

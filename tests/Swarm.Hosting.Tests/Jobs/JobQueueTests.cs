@@ -334,8 +334,10 @@ public sealed class JobQueueTests : IDisposable
             {
                 Work = Job,
                 Key = "a",
-                Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"Receiver":"ann"}"""),
-                KeepMs = 60_000 } },
+                Enqueue = new()
+                {
+                    Job = new() { Arguments = ByteString.CopyFromUtf8("""{"Receiver":"ann"}"""), KeepMs = 60_000 },
+                },
             }
         );
 

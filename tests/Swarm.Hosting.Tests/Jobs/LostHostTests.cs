@@ -235,7 +235,10 @@ public sealed class LostHostTests : IDisposable
 
         _world.RunFor(5);
         Assert.Equal(JobState.Failed, _world.Find("poison").State);
-        Assert.Equal(5, _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } }));
+        Assert.Equal(
+            5,
+            _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } })
+        );
     }
 
     [Fact]

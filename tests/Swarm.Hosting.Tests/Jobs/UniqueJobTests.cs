@@ -136,7 +136,13 @@ public sealed class UniqueJobTests : IDisposable
         _world.Start(hosts: 1);
         var command = new ClaimCommand
         {
-            Work = "queue/mail", Key = "a", Enqueue = new() { IfExists = ClaimCommand.Types.IfExists.Replace, Job = new() { AddId = 7, Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") } },
+            Work = "queue/mail",
+            Key = "a",
+            Enqueue = new()
+            {
+                IfExists = ClaimCommand.Types.IfExists.Replace,
+                Job = new() { AddId = 7, Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") },
+            },
         };
 
         ClaimResult first = _world.Call(0, c => c.Runner.SendAsync(command, default));

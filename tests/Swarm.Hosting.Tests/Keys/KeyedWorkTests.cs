@@ -277,7 +277,9 @@ public sealed class KeyedWorkTests : IDisposable
                 {
                     new ClaimCommand
                     {
-                        Work = "key/tenant", Key = "acme", AddKey = new(),
+                        Work = "key/tenant",
+                        Key = "acme",
+                        AddKey = new(),
                     },
                 },
             };

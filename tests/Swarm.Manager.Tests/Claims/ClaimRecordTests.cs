@@ -24,7 +24,8 @@ public sealed class ClaimRecordTests : IAsyncDisposable
         {
             Work = Queue,
             State = state,
-            Job = new(), Crashes = new() { Deaths = 1, LostLeaseIds = { "lost" } },
+            Job = new(),
+            Crashes = new() { Deaths = 1, LostLeaseIds = { "lost" } },
         };
         _world.Do(tx => ClaimRecords.Write(tx, ClaimRecords.ClaimKind, "job", job));
 

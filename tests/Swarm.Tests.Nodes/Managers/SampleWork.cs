@@ -50,7 +50,8 @@ internal static class SampleWork
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Work = "queue/report", Job = new() { KeepMs = 3_600_000 },
+            Work = "queue/report",
+            Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
         };
@@ -81,7 +82,8 @@ internal static class SampleWork
                 new Claim
                 {
                     State = State.Failed,
-                    Job = new() { Arguments = data }, Failures = 4,
+                    Job = new() { Arguments = data },
+                    Failures = 4,
                     FailedNodeId = node,
                     Error = "<b>no server</b>",
                 }

@@ -52,7 +52,12 @@ public class JobBatches
     public virtual Task CloseAsync(JobReference batch, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        var command = new ClaimCommand { Work = ClaimIds.OfWork(WorkKind.Queue, batch.Queue), Key = batch.Id, CloseBatch = new() };
+        var command = new ClaimCommand
+        {
+            Work = ClaimIds.OfWork(WorkKind.Queue, batch.Queue),
+            Key = batch.Id,
+            CloseBatch = new(),
+        };
         return _client.Sink.SendAsync(command, cancellationToken);
     }
 }

@@ -139,18 +139,27 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         string id = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id);
         var job = new JobSpec
         {
- AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
-                Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
-                Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
-                Priority = (int)options.Priority,
-                Arguments = data,
-                Headers = HeaderCodec.Write(options.Headers),
-                DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
-                RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
-                KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
-                };
-        return new ClaimCommand { Work = queue.Offer.Work, Key = id, Enqueue = new() { Job = job, Limit = (uint)queue.Options.MaxJobs,
-        IfExists = (ClaimCommand.Types.IfExists)options.IfExists, HasPredecessorExisted = options.After?.HasExisted == true, After = options.After?.ClaimId ?? "",
+            AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+            Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
+            Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
+            Priority = (int)options.Priority,
+            Arguments = data,
+            Headers = HeaderCodec.Write(options.Headers),
+            DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
+            RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
+            KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
+        };
+        return new ClaimCommand
+        {
+            Work = queue.Offer.Work,
+            Key = id,
+            Enqueue = new()
+            {
+                Job = job,
+                Limit = (uint)queue.Options.MaxJobs,
+                IfExists = (ClaimCommand.Types.IfExists)options.IfExists,
+                HasPredecessorExisted = options.After?.HasExisted == true,
+                After = options.After?.ClaimId ?? "",
                 Batch = options.Batch?.ClaimId ?? "",
             },
         };

@@ -96,7 +96,8 @@ internal sealed class JobTelemetry : IDisposable
         return send;
     }
 
-    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) => new(Process, claim.Work, claim.Key, claim.Job.TraceParent, runner);
+    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) =>
+        new(Process, claim.Work, claim.Key, claim.Job.TraceParent, runner);
 
     public void Fail(Exception error)
     {

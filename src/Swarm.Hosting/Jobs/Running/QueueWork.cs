@@ -157,7 +157,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     }
 
     private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result) =>
- run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result.Text), Run = run.Measured });
+        run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result.Text), Run = run.Measured });
 
     private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
     {

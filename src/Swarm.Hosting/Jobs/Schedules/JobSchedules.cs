@@ -56,7 +56,12 @@ public class JobSchedules
         async Task<EnqueueResult> SendAsync(EnqueueOptions final)
         {
             JobSpec spec = _client.CreateCommand(queue, queue.Serialize(job), final).Enqueue.Job;
-            var command = new ClaimCommand { Work = queue.Offer.Work, ScheduleId = id, SetSchedule = new() { Rule = rule, Job = spec } };
+            var command = new ClaimCommand
+            {
+                Work = queue.Offer.Work,
+                ScheduleId = id,
+                SetSchedule = new() { Rule = rule, Job = spec },
+            };
             await _client.Sink.SendAsync(command, cancellationToken);
             return new EnqueueResult { Id = id, Queue = queue.Name };
         }
@@ -100,7 +105,11 @@ public class JobSchedules
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual async Task<EnqueueResult> TriggerAsync(string id, CancellationToken cancellationToken = default)
     {
-        var command = new ClaimCommand { Key = _client.Catalog.CreateId(), ScheduleId = CheckId(id), TriggerSchedule = new() { KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds },
+        var command = new ClaimCommand
+        {
+            Key = _client.Catalog.CreateId(),
+            ScheduleId = CheckId(id),
+            TriggerSchedule = new() { KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds },
         };
         ClaimResult result = await _client.Sink.SendAsync(command, cancellationToken);
         return new EnqueueResult

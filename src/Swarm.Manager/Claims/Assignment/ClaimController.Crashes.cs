@@ -77,7 +77,9 @@ internal sealed partial class ClaimController
             if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
             {
                 // A new poison job can cause the crash that quarantines a key, so that crash acquits nobody.
-                _explainedDeaths.UnionWith(ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds);
+                _explainedDeaths.UnionWith(
+                    ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds
+                );
             }
 
             claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
@@ -162,7 +164,10 @@ internal sealed partial class ClaimController
         bool IsOver(ClaimEntry claim) =>
             claim.Due <= context.Now
             || (
-                CrashPolicy.IsReplaced(ClaimRecords.FindClaim(context.Head, claim.Id)?.Crashes?.SuspectBuild ?? "", context.Head.All<Node>())
+                CrashPolicy.IsReplaced(
+                    ClaimRecords.FindClaim(context.Head, claim.Id)?.Crashes?.SuspectBuild ?? "",
+                    context.Head.All<Node>()
+                )
                 && _index.Hosts.Values.Any(host =>
                     host.Offers(work) && CrashPolicy.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
                 )

@@ -106,7 +106,12 @@ internal sealed partial class ClaimController : IController
         {
             for (int shard = 0; shard < wanted && !claims.IsFull; shard++)
             {
-                var claim = new Claim { Work = work.Id, Key = shard.ToString(CultureInfo.InvariantCulture), Keyed = new() };
+                var claim = new Claim
+                {
+                    Work = work.Id,
+                    Key = shard.ToString(CultureInfo.InvariantCulture),
+                    Keyed = new(),
+                };
                 if (ClaimRecords.FindClaim(claims.Store, ClaimIds.Of(claim)) is null)
                 {
                     claims.Enqueue(claim);

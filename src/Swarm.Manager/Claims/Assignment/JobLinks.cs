@@ -15,7 +15,9 @@ internal static class JobLinks
     public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
         index.Claims.GetValueOrDefault(id)?.State switch
         {
-            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, claim) => claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))),
+            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, claim) =>
+                claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))
+            ),
             State.Cancelled => TryCancelFollowers(context, index, id),
             _ => true,
         };

@@ -45,11 +45,15 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             SinceMs = run.EndedMs,
             Failures = run.Failures,
             Error = ForeignText.Cut(ForeignText.Clean(run.Error), ClaimLimits.MaxErrorLength),
-            Job = new() { AddedMs = run.AddedMs, ErrorType = run.ErrorType,
-            Partition = run.Partition,
-            Planned = run.Planned,
-            Batch = run.Batch,
-            LastRun = ClaimExplanation.RemoveData(run.WithError("")), },
+            Job = new()
+            {
+                AddedMs = run.AddedMs,
+                ErrorType = run.ErrorType,
+                Partition = run.Partition,
+                Planned = run.Planned,
+                Batch = run.Batch,
+                LastRun = ClaimExplanation.RemoveData(run.WithError("")),
+            },
         };
 
     /// <exception cref="SwarmException">The token of the page is not valid.</exception>

@@ -17,7 +17,10 @@ internal static class LeaseWrites
     /// <exception cref="SwarmException">The request is not valid.</exception>
     public static void Validate(RenewLeaseRequest request)
     {
-        LabelValues.Require(request.LeaseId.Length > 0, "the lease id is missing, so this host is incompatible with the leader. Run the same version on both");
+        LabelValues.Require(
+            request.LeaseId.Length > 0,
+            "the lease id is missing, so this host is incompatible with the leader. Run the same version on both"
+        );
         bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
         LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
         LabelValues.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");

@@ -66,7 +66,7 @@ internal sealed partial class ClaimCommandBatch
         JobSpec sent = ValidateJob(command.SetSchedule.Job);
         var job = new JobSpec
         {
- Arguments = sent.Arguments,
+            Arguments = sent.Arguments,
             Headers = sent.Headers,
             Partition = sent.Partition,
             Priority = sent.Priority,

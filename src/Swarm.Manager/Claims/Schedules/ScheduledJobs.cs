@@ -203,7 +203,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
         {
             // Further missed times wait. They must not take the retries of this one.
-            claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds() ?? 0;
+            claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds()
+                ?? 0;
         }
 
         claims.Enqueue(claim);

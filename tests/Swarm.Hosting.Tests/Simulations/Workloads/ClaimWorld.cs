@@ -90,7 +90,18 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
 
     /// <summary>Sends an action with an empty body for a claim.</summary>
     public void Send(int host, ClaimAction action, Claim claim) =>
-        Send(host, WithAction(new ClaimCommand { Work = claim.Work, Key = claim.Key, FencingToken = claim.FencingToken }, action));
+        Send(
+            host,
+            WithAction(
+                new ClaimCommand
+                {
+                    Work = claim.Work,
+                    Key = claim.Key,
+                    FencingToken = claim.FencingToken,
+                },
+                action
+            )
+        );
 
     /// <summary>Copies a command, and gives it an action with an empty body.</summary>
     public static ClaimCommand WithAction(ClaimCommand target, ClaimAction action)

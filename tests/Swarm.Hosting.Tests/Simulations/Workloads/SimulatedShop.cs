@@ -233,7 +233,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
         Claim[] succeeded = Array.FindAll(claims, static c => c is { Work: "queue/call", State: Claim.Types.State.Succeeded });
         if (
-            Array.Find(succeeded, static c => c.Job.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is { } unknown
+            Array.Find(succeeded, static c => c.Job.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is
+            { } unknown
         )
         {
             return $"this job does not know its last attempt: {unknown}";
