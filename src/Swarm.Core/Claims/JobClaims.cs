@@ -11,7 +11,12 @@ public static class JobClaims
     /// <summary>Creates a waiting job that shares no mutable state with its spec.</summary>
     public static Claim Create(string work, string id, JobSpec spec)
     {
-        var claim = new Claim { Work = work, Key = id, Job = new() };
+        var claim = new Claim
+        {
+            Work = work,
+            Key = id,
+            Job = new(),
+        };
         Apply(claim, spec);
         return claim;
     }
