@@ -61,7 +61,7 @@ public static class SwarmBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerCheck>());
         builder.Services.AddSingleton(new ControllerRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
-        return builder;
+        return EnsureExecutor(builder);
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ public static class SwarmBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.AddSingleton(new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services)));
-        return builder;
+        return EnsureExecutor(builder);
     }
 
     /// <summary>Adds the reconciler for a kind of custom resource. Add it on all nodes that can become managers.</summary>
@@ -104,9 +104,7 @@ public static class SwarmBuilderExtensions
         builder.Services.TryAddScoped<TReconciler>();
         builder.Services.AddSingleton(new ReconcilerRegistration(kind.Name, (manager, services) =>
             manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)));
-
-        // A reconciler is reason enough to run a node, and every node needs an executor.
-        return builder.UseInProcessExecutor(static _ => { });
+        return EnsureExecutor(builder);
     }
 
     /// <summary>
@@ -173,4 +171,7 @@ public static class SwarmBuilderExtensions
         ));
         return builder;
     }
+
+    // Extending the leader is reason enough to run a node, but every node needs an executor.
+    private static ISwarmBuilder EnsureExecutor(ISwarmBuilder builder) => builder.UseInProcessExecutor(static _ => { });
 }

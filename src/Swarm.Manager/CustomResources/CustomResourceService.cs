@@ -43,12 +43,13 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
     {
         string storedName = GetStoredName(request.Kind, request.Name);
         RequireValidJson("spec", request.Spec);
+        var usage = CustomResourceUsage.Measure(writer.Committed);
         return writer.SubmitAsync<Resource>(
             "PutCustomResource",
             tx =>
             {
                 StringValue id = Receipts.WriteOnce(tx, context, () =>
-                    new StringValue { Value = request.Id.Length == 0 ? Create(tx, storedName, request) : Update(tx, storedName, request) });
+                    new StringValue { Value = request.Id.Length == 0 ? Create(tx, storedName, request, usage) : Update(tx, storedName, request, usage) });
                 Resource written = tx.Get<Resource>(id.Value) ?? throw NotFound(request.Kind, request.Name);
                 return _ => written;
             },
@@ -70,7 +71,7 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
         );
     }
 
-    private static string Create(IStoreTransaction tx, string storedName, PutCustomResourceRequest request)
+    private static string Create(IStoreTransaction tx, string storedName, PutCustomResourceRequest request, CustomResourceUsage usage)
     {
         if (tx.GetByName<Resource>(storedName) is { } existing)
         {
@@ -80,13 +81,14 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
             throw new SwarmException(SwarmErrorCode.AlreadyExists, $"{request.Kind} {request.Name} {problem}");
         }
 
+        usage.RequireRoom(isNew: true);
         string id = tx.Ids.NewId();
         var data = new CustomResourceData { Spec = request.Spec, Generation = 1 };
         ManagedKinds.Write(tx, CustomResourceData.StoredKind, "The application's custom resources.", storedName, data, id);
         return id;
     }
 
-    private static string Update(IStoreTransaction tx, string storedName, PutCustomResourceRequest request)
+    private static string Update(IStoreTransaction tx, string storedName, PutCustomResourceRequest request, CustomResourceUsage usage)
     {
         if (tx.GetByName<Resource>(storedName) is not { Kind: CustomResourceData.StoredKind } stored || stored.Id != request.Id)
         {
@@ -100,6 +102,11 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
                 SwarmErrorCode.OutOfSequence,
                 $"{request.Kind} {request.Name} is at generation {data.Generation}, not {request.Generation}. Read it again and retry"
             );
+        }
+
+        if (Encoding.UTF8.GetByteCount(request.Spec) > Encoding.UTF8.GetByteCount(data.Spec))
+        {
+            usage.RequireRoom(isNew: false);
         }
 
         // Allowed during deletion too, because a bad spec may be what blocks the cleanup.

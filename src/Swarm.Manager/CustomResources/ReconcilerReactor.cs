@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
@@ -43,7 +44,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
             ? [ObjectKind.Resource]
             : [ObjectKind.Resource, ObjectKind.Service, ObjectKind.Network, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume];
 
-    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
+    public async Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
     {
         bool isTakeover = _timer is null;
         _timer ??= new MailboxTimer(mailbox, () => _clock.Now, Pump);
@@ -67,11 +68,19 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
         }
 
         Pump();
-        return Task.CompletedTask;
+
+        // Lets attempts make progress even if the feed overflows continuously.
+        await Task.Yield();
     }
 
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
+        // Jobs are resources too, so this is the common case in a busy cluster.
+        if (changes.All(static change => change.Subject is Resource { Kind: not CustomResourceData.StoredKind }))
+        {
+            return Task.CompletedTask;
+        }
+
         foreach (StoreChange change in changes)
         {
             if (change.Subject is Resource resource)
@@ -176,7 +185,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
             }
             else
             {
-                await CallAndStoreAsync(kind.Read(stored)!);
+                await CallAndStoreAsync(kind.Read(stored)!, CustomResourceData.Read(stored).Status);
             }
         }
         catch (Exception e) when (_stop.IsCancellationRequested || e is SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown })
@@ -191,12 +200,16 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
         mailbox.Post(Pump);
     }
 
-    private async Task CallAndStoreAsync(CustomResource<TSpec, TStatus> resource)
+    private async Task CallAndStoreAsync(CustomResource<TSpec, TStatus> resource, string oldStatus)
     {
         (string Status, TimeSpan? RequeueAfter) result = ("", null);
         try
         {
             await calls.RunAsync(resource.Name, async token => result = await CallAsync(resource, token), options.Timeout, _stop.Token);
+            if (Encoding.UTF8.GetByteCount(result.Status) > Encoding.UTF8.GetByteCount(oldStatus))
+            {
+                CustomResourceUsage.Measure(manager.Writer.Committed).RequireRoom(isNew: false);
+            }
         }
         catch (Exception e) when (!_stop.IsCancellationRequested)
         {

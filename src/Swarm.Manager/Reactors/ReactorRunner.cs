@@ -92,18 +92,19 @@ internal sealed class ReactorRunner(string name, Func<IReactor> create, StoreWri
                 kinds.UnionWith(reactor.Kinds);
                 return Task.CompletedTask;
             }, endOfTerm);
+            Func<StoreChange, bool> isWanted = change => kinds.Contains(change.Subject.Kind);
             using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, kinds);
             while (await feed.WaitAsync(endOfTerm))
             {
                 while (feed.TryRead(out FeedItem? item))
                 {
-                    StoreChange[] changes = [.. item.Changes.Where(c => kinds.Contains(c.Subject.Kind))];
+                    IReadOnlyList<StoreChange> changes = item.Changes.All(isWanted) ? item.Changes : [.. item.Changes.Where(isWanted)];
                     if (item.IsReset)
                     {
                         await CallAsync(token => reactor!.OnStateAsync(item.View, token), endOfTerm);
                         faults.Clear(_extension);
                     }
-                    else if (changes.Length > 0)
+                    else if (changes.Count > 0)
                     {
                         await CallAsync(token => reactor!.OnChangesAsync(changes, item.View, token), endOfTerm);
                     }

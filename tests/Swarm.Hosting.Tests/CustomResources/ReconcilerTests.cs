@@ -2,6 +2,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
@@ -255,6 +256,49 @@ public sealed class ReconcilerTests : IDisposable
         _world.Create("a");
         _world.Until(() => _world.Calls.Count == 1);
         _world.Await(_world.BeginStop(_world.Leader));
+    }
+
+    [Fact]
+    public void Reactor_ThatThrowsOnEveryChange_BacksOffFurtherEachTime()
+    {
+        _world.Application = static node => node.AddReactor<ThrowingReactor>();
+        _world.Start();
+        for (int i = 0; i < 24; i++)
+        {
+            _world.Create($"w{i}");
+            _world.RunFor(1);
+        }
+
+        Assert.Equal(1, _world.Logged("ThrowingReactor' failed and will be retried in 16s"));
+        Assert.Contains("ThrowingReactor' is failing: IOException: boom", _world.Health, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(CustomResourceUsage.MaxCount, 1, 2000)]
+    [InlineData(CustomResourceUsage.MaxMebibytes * 2, 512 * 1024, 1)]
+    public void FullCluster_RejectsNewResources_UntilOneIsRemoved(int count, int bytes, int perEntry)
+    {
+        _world.Start();
+        var data = new CustomResourceData { Spec = new string('1', bytes) };
+        foreach (int[] chunk in Enumerable.Range(0, count).Chunk(perEntry))
+        {
+            _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("fill", tx => Array.ForEach(chunk, i =>
+                ManagedKinds.Write(tx, CustomResourceData.StoredKind, "", CustomResourceData.GetStoredName("filler", $"{i}"), data))));
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => _world.Create("a")).Code);
+        _world.Call(static c => c.Resources.RemoveAsync(new ResourceKind<string, string>("filler"), "0"));
+        _world.Create("a");
+        _world.UntilReconciled("a");
+    }
+
+    private sealed class ThrowingReactor : IReactor
+    {
+        public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Resource];
+
+        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) => throw new IOException("boom");
     }
 
     private sealed class LossySpec

@@ -69,6 +69,7 @@ public sealed class TenantSampleTests
         Assert.Equal(source.State.GetByName<Service>(Owned)!.Id, target.State.GetByName<Service>(Owned)!.Id);
         target.Call(static c => c.Resources.RemoveAsync(TenantReconciler.Kind, "acme"));
         target.Until(() => target.State.GetByName<Network>(Owned) is null);
+        Assert.Equal(0, target.Logged("will be retried"));
     }
 
     private static ReconcilerWorld Start(int managers, ulong seed = 1) =>
