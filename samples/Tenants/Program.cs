@@ -8,7 +8,8 @@ using Tenants;
 // Provisions a tenant, and then deletes it. This one-node cluster has no Docker worker, so the tenant's containers stay pending.
 DirectoryInfo state = Directory.CreateTempSubdirectory("tenants-");
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
-builder.Services.AddSwarmNode(node => node.StateDirectory = state.FullName)
+builder
+    .Services.AddSwarmNode(node => node.StateDirectory = state.FullName)
     .AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o => o.OwnerLabel = TenantReconciler.OwnerLabel);
 
 using (IHost host = builder.Build())

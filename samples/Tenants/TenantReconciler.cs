@@ -19,13 +19,20 @@ public sealed class TenantReconciler(SwarmClient cluster) : IReconciler<TenantSp
 
     public static ResourceKind<TenantSpec, TenantStatus> Kind { get; } = new("tenant", TenantJson.Default);
 
-    public async Task<ReconcileResult<TenantStatus>> ReconcileAsync(CustomResource<TenantSpec, TenantStatus> resource, CancellationToken cancellationToken)
+    public async Task<ReconcileResult<TenantStatus>> ReconcileAsync(
+        CustomResource<TenantSpec, TenantStatus> resource,
+        CancellationToken cancellationToken
+    )
     {
         string name = $"tenant-{resource.Name}";
         (Network? network, Service? service) = await FindOwnedAsync(resource.Name, cancellationToken);
         network ??= await cluster.Networks.CreateAsync(NetworkBuilder.Overlay(name).Label(OwnerLabel, resource.Name), cancellationToken);
 
-        ServiceSpec desired = ServiceBuilder.Replicated(name, resource.Spec.Replicas).Image(resource.Spec.Image).Network(network.Id).Label(OwnerLabel, resource.Name);
+        ServiceSpec desired = ServiceBuilder
+            .Replicated(name, resource.Spec.Replicas)
+            .Image(resource.Spec.Image)
+            .Network(network.Id)
+            .Label(OwnerLabel, resource.Name);
         if (service is null)
         {
             await cluster.Services.CreateAsync(desired, cancellationToken);
@@ -36,7 +43,10 @@ public sealed class TenantReconciler(SwarmClient cluster) : IReconciler<TenantSp
         }
 
         int running = (int)(await cluster.Services.GetProgressAsync(name, cancellationToken)).Running;
-        return new(new TenantStatus(network.Id, running)) { RequeueAfter = running == resource.Spec.Replicas ? null : TimeSpan.FromSeconds(10) };
+        return new(new TenantStatus(network.Id, running))
+        {
+            RequeueAfter = running == resource.Spec.Replicas ? null : TimeSpan.FromSeconds(10),
+        };
     }
 
     public async Task FinalizeAsync(CustomResource<TenantSpec, TenantStatus> resource, CancellationToken cancellationToken)

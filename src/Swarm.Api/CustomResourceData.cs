@@ -15,7 +15,9 @@ public sealed partial class CustomResourceData
 
     /// <summary>Gets the application's kind and name for a stored resource. Both are empty if it is not a custom resource.</summary>
     public static (string Kind, string Name) Identify(Resource resource) =>
-        resource.Kind == StoredKind && resource.Annotations?.Name.Split('/') is [StoredKind, string kind, string name] ? (kind, name) : ("", "");
+        resource.Kind == StoredKind && resource.Annotations?.Name.Split('/') is [StoredKind, string kind, string name]
+            ? (kind, name)
+            : ("", "");
 
     /// <summary>Decodes a copy of a resource's payload. A corrupt payload yields an empty spec, which fails when it is deserialized.</summary>
     public static CustomResourceData Read(Resource resource)

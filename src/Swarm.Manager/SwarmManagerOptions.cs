@@ -123,7 +123,11 @@ public sealed class SwarmManagerOptions
 
     /// <summary>Adds the reconciler for a kind of custom resource, replacing any earlier one. The instance must be thread-safe.</summary>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>
-    public void AddReconciler<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, Action<ReconcilerOptions>? configure = null)
+    public void AddReconciler<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        IReconciler<TSpec, TStatus> reconciler,
+        Action<ReconcilerOptions>? configure = null
+    )
         where TSpec : class
         where TStatus : class
     {

@@ -12,7 +12,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl resource</c> commands.</summary>
 internal static class CustomResourceCommands
 {
-    public static Command Build(Cli cli) => Cli.CreateGroup("resource", "Show and remove custom resources", Inspect(cli), List(cli), Remove(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup("resource", "Show and remove custom resources", Inspect(cli), List(cli), Remove(cli));
 
     private static Command Inspect(Cli cli)
     {
@@ -29,7 +30,8 @@ internal static class CustomResourceCommands
                 json["spec"] = resource.Spec;
                 json["status"] = resource.Status;
                 run.Output.WriteLine(json.ToString());
-            }));
+            })
+        );
     }
 
     private static Command List(Cli cli)
@@ -39,7 +41,9 @@ internal static class CustomResourceCommands
         flags.Quiet.Description = "Only display names";
         return cli.CreateCommand("ls", "List custom resources", [only, .. flags.Symbols], async run =>
         {
-            IReadOnlyList<string> kinds = run.Result.GetValue(only) is { } one ? [one] : await run.Client.Resources.ListKindsAsync(run.Cancellation);
+            IReadOnlyList<string> kinds = run.Result.GetValue(only) is { } one
+                ? [one]
+                : await run.Client.Resources.ListKindsAsync(run.Cancellation);
             List<Struct> rows = [];
             foreach (string kind in kinds)
             {
@@ -47,7 +51,8 @@ internal static class CustomResourceCommands
             }
 
             run.PrintList(flags, rows, Field("name"), () =>
-                TextTable.Of(rows, ("Kind", Field("kind")), ("Name", Field("name")), ("State", Field("state")), ("Error", Field("error"))));
+                TextTable.Of(rows, ("Kind", Field("kind")), ("Name", Field("name")), ("State", Field("state")), ("Error", Field("error")))
+            );
         });
     }
 
@@ -61,12 +66,14 @@ internal static class CustomResourceCommands
             {
                 await run.Client.Resources.RemoveAsync(ToKind(run.Get(kind)), name, run.Get(force), run.Cancellation);
                 run.Output.WriteLine(name);
-            }));
+            })
+        );
     }
 
     private static Argument<string> KindArgument() => new("kind") { Description = "The resource kind, such as tenant" };
 
-    private static Argument<string[]> NamesArgument() => new("name") { Description = "One or more resource names", Arity = ArgumentArity.OneOrMore };
+    private static Argument<string[]> NamesArgument() =>
+        new("name") { Description = "One or more resource names", Arity = ArgumentArity.OneOrMore };
 
     private static Func<Struct, string> Field(string name) => row => row.Fields[name].StringValue;
 
@@ -78,7 +85,11 @@ internal static class CustomResourceCommands
         }
         catch (ArgumentException e)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' is not a valid kind. 'swarmctl resource ls' shows all kinds", e);
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{name}' is not a valid kind. 'swarmctl resource ls' shows all kinds",
+                e
+            );
         }
     }
 

@@ -35,8 +35,14 @@ public class ResourceOperations
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <exception cref="SwarmException">AlreadyExists: the name is in use. InvalidArgument: the name or the size is invalid.</exception>
     /// <exception cref="ArgumentException">The spec would lose data in JSON.</exception>
-    public virtual Task<CustomResource<TSpec, TStatus>> CreateAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, string name, TSpec spec, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class =>
-        PutAsync(kind, new PutCustomResourceRequest { Name = name }, spec, cancellationToken);
+    public virtual Task<CustomResource<TSpec, TStatus>> CreateAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        string name,
+        TSpec spec,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class => PutAsync(kind, new PutCustomResourceRequest { Name = name }, spec, cancellationToken);
 
     /// <summary>Replaces a resource's spec, with optimistic concurrency. An identical spec changes nothing.</summary>
     /// <param name="kind">Defines the resource's types.</param>
@@ -47,11 +53,23 @@ public class ResourceOperations
     /// OutOfSequence: the generation has changed. NotFound: the resource was removed, even if its name has been reused.
     /// </exception>
     /// <exception cref="ArgumentException">The spec would lose data in JSON, or the snapshot has no ID.</exception>
-    public virtual Task<CustomResource<TSpec, TStatus>> UpdateAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, CustomResource<TSpec, TStatus> resource, TSpec spec, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class
+    public virtual Task<CustomResource<TSpec, TStatus>> UpdateAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        CustomResource<TSpec, TStatus> resource,
+        TSpec spec,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(resource);
         ArgumentException.ThrowIfNullOrEmpty(resource.Id);
-        var request = new PutCustomResourceRequest { Name = resource.Name, Id = resource.Id, Generation = resource.Generation };
+        var request = new PutCustomResourceRequest
+        {
+            Name = resource.Name,
+            Id = resource.Id,
+            Generation = resource.Generation,
+        };
         return PutAsync(kind, request, spec, cancellationToken);
     }
 
@@ -61,15 +79,33 @@ public class ResourceOperations
     /// <param name="force">True to skip the cleanup, which leaves behind whatever the reconciler created.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <exception cref="SwarmException">NotFound: the resource does not exist.</exception>
-    public virtual Task RemoveAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, string name, bool force = false, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class
+    public virtual Task RemoveAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        string name,
+        bool force = false,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(kind);
-        var request = new RemoveCustomResourceRequest { Kind = kind.Name, Name = name, Force = force };
+        var request = new RemoveCustomResourceRequest
+        {
+            Kind = kind.Name,
+            Name = name,
+            Force = force,
+        };
         return CallAsync(_calls.CustomResources.RemoveAsync(request, cancellationToken: cancellationToken), Unsupported);
     }
 
     /// <summary>Gets a resource by name, or null if it does not exist.</summary>
-    public virtual async Task<CustomResource<TSpec, TStatus>?> FindAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, string name, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class
+    public virtual async Task<CustomResource<TSpec, TStatus>?> FindAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        string name,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(kind);
         ArgumentNullException.ThrowIfNull(name);
@@ -77,7 +113,12 @@ public class ResourceOperations
     }
 
     /// <summary>Lists all resources of a kind, ordered by name.</summary>
-    public virtual async Task<IReadOnlyList<CustomResource<TSpec, TStatus>>> ListAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class
+    public virtual async Task<IReadOnlyList<CustomResource<TSpec, TStatus>>> ListAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(kind);
         IReadOnlyList<Resource> stored = await ListStoredAsync(kind.Name, name: null, cancellationToken);
@@ -96,7 +137,14 @@ public class ResourceOperations
     /// <param name="name">The only name to watch, which need not exist yet. Default: all names.</param>
     /// <param name="options">By default, the watch first reports all existing resources.</param>
     /// <param name="cancellationToken">Stops the watch.</param>
-    public virtual IAsyncEnumerable<ObjectChange<CustomResource<TSpec, TStatus>>> WatchAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, string? name = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) where TSpec : class where TStatus : class
+    public virtual IAsyncEnumerable<ObjectChange<CustomResource<TSpec, TStatus>>> WatchAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        string? name = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(kind);
         string storedName = CustomResourceData.GetStoredName(kind.Name, name ?? "");
@@ -106,10 +154,21 @@ public class ResourceOperations
         return ObjectWatch
             .WatchAsync(_calls, _ => Task.FromResult(scope), options, cancellationToken)
             .Where(change => CustomResourceData.Identify(change.Value).Kind == kind.Name)
-            .Select(change => new ObjectChange<CustomResource<TSpec, TStatus>>(change.Kind, kind.Read(change.Value)!, change.Previous is null ? null : kind.Read(change.Previous)));
+            .Select(change => new ObjectChange<CustomResource<TSpec, TStatus>>(
+                change.Kind,
+                kind.Read(change.Value)!,
+                change.Previous is null ? null : kind.Read(change.Previous)
+            ));
     }
 
-    private async Task<CustomResource<TSpec, TStatus>> PutAsync<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, PutCustomResourceRequest request, TSpec spec, CancellationToken cancellationToken) where TSpec : class where TStatus : class
+    private async Task<CustomResource<TSpec, TStatus>> PutAsync<TSpec, TStatus>(
+        ResourceKind<TSpec, TStatus> kind,
+        PutCustomResourceRequest request,
+        TSpec spec,
+        CancellationToken cancellationToken
+    )
+        where TSpec : class
+        where TStatus : class
     {
         ArgumentNullException.ThrowIfNull(kind);
         ArgumentNullException.ThrowIfNull(spec);
@@ -131,8 +190,10 @@ public class ResourceOperations
         private protected override async Task<Resource> SendGetAsync(string id, CancellationToken cancellationToken) =>
             (await CallAsync(Control.GetResourceAsync(new() { ResourceId = id }, cancellationToken: cancellationToken))).Resource;
 
-        private protected override async Task<IReadOnlyList<Resource>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
-            (await CallAsync(Control.ListResourcesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Resources;
+        private protected override async Task<IReadOnlyList<Resource>> SendListAsync(
+            Filters filters,
+            CancellationToken cancellationToken
+        ) => (await CallAsync(Control.ListResourcesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Resources;
 
         private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
             (filters.Names, filters.IdPrefixes);

@@ -66,7 +66,9 @@ public sealed class ResourceKind<TSpec, TStatus>
 
         CustomResourceData data = CustomResourceData.Read(stored);
         var spec = new Lazy<TSpec>(() => Deserialize(data.Spec, _spec, $"the spec of {kind} {name}"));
-        var status = new Lazy<TStatus?>(() => data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}"));
+        var status = new Lazy<TStatus?>(() =>
+            data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}")
+        );
         return new CustomResource<TSpec, TStatus>(spec, status, name)
         {
             Id = stored.Id,

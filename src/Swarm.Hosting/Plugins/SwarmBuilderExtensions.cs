@@ -78,7 +78,9 @@ public static class SwarmBuilderExtensions
         where T : class, IReactor
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services)));
+        builder.Services.AddSingleton(
+            new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services))
+        );
         return EnsureExecutor(builder);
     }
 
@@ -88,8 +90,11 @@ public static class SwarmBuilderExtensions
     /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
     /// <exception cref="InvalidOperationException">The kind already has a reconciler.</exception>
     [Experimental("SWARM001")]
-    public static ISwarmBuilder AddReconciler<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler, TSpec, TStatus>(
-        this ISwarmBuilder builder, ResourceKind<TSpec, TStatus> kind, Action<ReconcilerOptions>? configure = null)
+    public static ISwarmBuilder AddReconciler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler,
+        TSpec,
+        TStatus
+    >(this ISwarmBuilder builder, ResourceKind<TSpec, TStatus> kind, Action<ReconcilerOptions>? configure = null)
         where TReconciler : class, IReconciler<TSpec, TStatus>
         where TSpec : class
         where TStatus : class
@@ -102,8 +107,11 @@ public static class SwarmBuilderExtensions
         }
 
         builder.Services.TryAddScoped<TReconciler>();
-        builder.Services.AddSingleton(new ReconcilerRegistration(kind.Name, (manager, services) =>
-            manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)));
+        builder.Services.AddSingleton(
+            new ReconcilerRegistration(kind.Name, (manager, services) =>
+                manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)
+            )
+        );
         return EnsureExecutor(builder);
     }
 

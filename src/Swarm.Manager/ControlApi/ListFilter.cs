@@ -64,9 +64,8 @@ internal static class ListFilter
             );
 
     public static IEnumerable<Resource> Resources(IStoreReader state, ListResourcesRequest.Types.Filters f) =>
-        ResourceCandidates(state, f).Where(r =>
-            StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels)
-        );
+        ResourceCandidates(state, f)
+            .Where(r => StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels));
 
     private static IEnumerable<Resource> ResourceCandidates(IStoreReader state, ListResourcesRequest.Types.Filters f)
     {

@@ -49,7 +49,11 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
             tx =>
             {
                 StringValue id = Receipts.WriteOnce(tx, context, () =>
-                    new StringValue { Value = request.Id.Length == 0 ? Create(tx, storedName, request, usage) : Update(tx, storedName, request, usage) });
+                    new StringValue
+                    {
+                        Value = request.Id.Length == 0 ? Create(tx, storedName, request, usage) : Update(tx, storedName, request, usage),
+                    }
+                );
                 Resource written = tx.Get<Resource>(id.Value) ?? throw NotFound(request.Kind, request.Name);
                 return _ => written;
             },
@@ -150,7 +154,9 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
     private static string GetStoredName(string kind, string name)
     {
         string? problem = SwarmNames.FindResourceNameProblem("kind", kind) ?? SwarmNames.FindResourceNameProblem("name", name);
-        return problem is null ? CustomResourceData.GetStoredName(kind, name) : throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
+        return problem is null
+            ? CustomResourceData.GetStoredName(kind, name)
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
     }
 
     private static SwarmException NotFound(string kind, string name) => new(SwarmErrorCode.NotFound, $"{kind} {name} not found");

@@ -11,8 +11,9 @@ internal sealed class ReconcileQueueMachine(ReconcilerOptions options)
     // Batches bursts of changes, and keeps a reconciler that rewrites its own objects on every call from spinning.
     private static readonly TimeSpan OwnedChangeDelay = TimeSpan.FromSeconds(1);
 
-    private static readonly Comparer<Due> ByTime = Comparer<Due>.Create(static (a, b) =>
-        a.Time == b.Time ? string.CompareOrdinal(a.Name, b.Name) : a.Time.CompareTo(b.Time));
+    private static readonly Comparer<Due> ByTime = Comparer<Due>.Create(
+        static (a, b) => a.Time == b.Time ? string.CompareOrdinal(a.Name, b.Name) : a.Time.CompareTo(b.Time)
+    );
 
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, string> _errors = new(StringComparer.Ordinal);
@@ -115,7 +116,8 @@ internal sealed class ReconcileQueueMachine(ReconcilerOptions options)
         Schedule(name, now + ExtensionFaults.GetRetryDelay(1));
     }
 
-    private Entry? Finish(string name) => _running.Remove(name, out Entry? entry) && entry == _entries.GetValueOrDefault(name) ? entry : null;
+    private Entry? Finish(string name) =>
+        _running.Remove(name, out Entry? entry) && entry == _entries.GetValueOrDefault(name) ? entry : null;
 
     private Due? Peek()
     {

@@ -112,7 +112,9 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     }
 
     private Resource? Find(StoreView state, string name) =>
-        state.GetByName<Resource>(CustomResourceData.GetStoredName(kind.Name, name)) is { Kind: CustomResourceData.StoredKind } found ? found : null;
+        state.GetByName<Resource>(CustomResourceData.GetStoredName(kind.Name, name)) is { Kind: CustomResourceData.StoredKind } found
+            ? found
+            : null;
 
     private void OnResource(Resource resource, bool isRemoved, bool isTakeover)
     {
@@ -188,7 +190,8 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
                 await CallAndStoreAsync(kind.Read(stored)!, CustomResourceData.Read(stored).Status);
             }
         }
-        catch (Exception e) when (_stop.IsCancellationRequested || e is SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown })
+        catch (Exception e)
+            when (_stop.IsCancellationRequested || e is SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown })
         {
             _queue.OnInterrupted(name, _clock.Now);
         }
@@ -257,8 +260,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     private static string Describe(Exception error) =>
         ForeignText.Clean(ForeignText.Cut($"{error.GetType().Name}: {error.Message}", MaxErrorLength));
 
-    private Task<Resource?> UpdateAsync(string id, Action<CustomResourceData> change) =>
-        WriteAsync(id, (tx, stored) =>
+    private Task<Resource?> UpdateAsync(string id, Action<CustomResourceData> change) => WriteAsync(id, (tx, stored) =>
         {
             CustomResourceData before = CustomResourceData.Read(stored);
             CustomResourceData after = before.Clone();

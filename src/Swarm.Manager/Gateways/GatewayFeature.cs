@@ -58,8 +58,6 @@ internal sealed class GatewayFeature : ManagerFeature
 
         Mailbox mailbox = manager.CreateMailbox("hosts");
         ILogger logger = manager.CreateLogger<HostKeeper>();
-        manager.AddReactor(mailbox, () =>
-            new HostKeeper(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger)
-        );
+        manager.AddReactor(mailbox, () => new HostKeeper(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger));
     }
 }

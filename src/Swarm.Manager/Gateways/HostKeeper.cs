@@ -26,6 +26,7 @@ internal sealed class HostKeeper(
 {
     // Timers do not notice a change of the clock.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly HostCertificatePlanner _planner = new();
     private readonly CancellationTokenSource _stop = new();
@@ -109,7 +110,7 @@ internal sealed class HostKeeper(
         while (_mustReconcile && !_stop.IsCancellationRequested)
         {
             _mustReconcile = false;
-            TimeSpan? wait = ReactorRunner.RetryDelay;
+            TimeSpan? wait = RetryDelay;
             try
             {
                 await StoreOutcomeAsync();

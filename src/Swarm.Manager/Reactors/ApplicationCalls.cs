@@ -20,7 +20,9 @@ internal sealed class ApplicationCalls(IMailboxFactory mailboxes)
         cancellationToken.ThrowIfCancellationRequested();
         if (!_running.Add(key))
         {
-            throw new TimeoutException("An earlier call ignored its cancellation token and is still running. If it never returns, restart this node.");
+            throw new TimeoutException(
+                "An earlier call ignored its cancellation token and is still running. If it never returns, restart this node."
+            );
         }
 
         // Not disposed, because an abandoned call may still use the token. It owns no timer.

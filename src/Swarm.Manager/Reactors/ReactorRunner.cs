@@ -13,7 +13,14 @@ namespace Swarm.Manager;
 /// <param name="mailbox">Runs the change feed loop.</param>
 /// <param name="faults">Receives errors.</param>
 /// <param name="calls">Isolates an application's reactor. Null for built-in reactors, which run directly in the mailbox.</param>
-internal sealed class ReactorRunner(string name, Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ExtensionFaults faults, ApplicationCalls? calls = null) : IStartable
+internal sealed class ReactorRunner(
+    string name,
+    Func<IReactor> create,
+    StoreWriter writer,
+    Mailbox mailbox,
+    ExtensionFaults faults,
+    ApplicationCalls? calls = null
+) : IStartable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan DisposeTimeout = TimeSpan.FromSeconds(5);
@@ -86,12 +93,15 @@ internal sealed class ReactorRunner(string name, Func<IReactor> create, StoreWri
         try
         {
             HashSet<ObjectKind> kinds = [];
-            await CallAsync(_ =>
-            {
-                reactor = create();
-                kinds.UnionWith(reactor.Kinds);
-                return Task.CompletedTask;
-            }, endOfTerm);
+            await CallAsync(
+                _ =>
+                {
+                    reactor = create();
+                    kinds.UnionWith(reactor.Kinds);
+                    return Task.CompletedTask;
+                },
+                endOfTerm
+            );
             Func<StoreChange, bool> isWanted = change => kinds.Contains(change.Subject.Kind);
             using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, kinds);
             while (await feed.WaitAsync(endOfTerm))
@@ -119,7 +129,10 @@ internal sealed class ReactorRunner(string name, Func<IReactor> create, StoreWri
         finally
         {
             // Disposal has its own key, so that a hung reactor is disposed too, which may unblock it.
-            await (calls?.RunAsync("dispose", _ => DisposeReactorAsync(reactor), DisposeTimeout, CancellationToken.None) ?? DisposeReactorAsync(reactor));
+            await (
+                calls?.RunAsync("dispose", _ => DisposeReactorAsync(reactor), DisposeTimeout, CancellationToken.None)
+                ?? DisposeReactorAsync(reactor)
+            );
         }
     }
 

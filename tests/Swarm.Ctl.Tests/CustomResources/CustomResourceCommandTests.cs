@@ -16,7 +16,13 @@ public sealed class CustomResourceCommandTests
         CancellationToken token = TestContext.Current.CancellationToken;
         await manager.Client.Resources.CreateAsync(new ResourceKind<Quota, Quota>("bucket"), "acme", new Quota(long.MaxValue), token);
         var tenant = await manager.Client.Resources.CreateAsync(new ResourceKind<Quota, Quota>("tenant"), "acme", new Quota(1), token);
-        var failing = new CustomResourceData { Spec = "{}", Generation = 1, NeedsFinalization = true, Error = "boom" };
+        var failing = new CustomResourceData
+        {
+            Spec = "{}",
+            Generation = 1,
+            NeedsFinalization = true,
+            Error = "boom",
+        };
         await manager.WriteAsync(tx => tx.Update(tx.Get<Resource>(tenant.Id)!.WithPayload(Payloads.Pack(failing))));
 
         Assert.Matches(@"bucket +acme +pending\s+tenant +acme +failing +boom", await RunAsync("ls"));

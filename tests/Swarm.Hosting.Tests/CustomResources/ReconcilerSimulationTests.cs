@@ -54,7 +54,9 @@ public sealed class ReconcilerSimulationTests
         var widgets = world.Call(static c => c.Resources.ListAsync(ReconcilerWorld.Widgets));
         Assert.Equal(acknowledged, external);
         Assert.Equal(acknowledged, widgets.ToDictionary(static w => w.Id, static w => w.Spec.Size));
-        Assert.All(widgets, static w => Assert.Equal((w.Generation, w.Spec.Size, null), (w.ObservedGeneration, w.Status!.Size, w.Error)));
+        Assert.All(widgets, static w =>
+            Assert.Equal((w.Generation, w.Spec.Size, (string?)null), (w.ObservedGeneration, w.Status!.Size, w.Error))
+        );
         Assert.All(world.Machines, static m => Assert.Empty(m.Node.Manager!.ExtensionProblems));
 
         void Edit(string name)

@@ -56,7 +56,8 @@ public sealed class ReconcilerTests : IDisposable
     public void Exception_BacksOffForThatResourceOnly_AndSuccessResetsTheBackoff()
     {
         int attempts = 0;
-        _world.OnCall = call => call.Widget.Name == "bad" && ++attempts is not (4 or 6) ? throw new IOException("boom") : Task.CompletedTask;
+        _world.OnCall = call =>
+            call.Widget.Name == "bad" && ++attempts is not (4 or 6) ? throw new IOException("boom") : Task.CompletedTask;
         _world.Start().Create("bad");
         _world.Create("good");
         _world.RunFor(2);
@@ -186,13 +187,15 @@ public sealed class ReconcilerTests : IDisposable
         var others = new ResourceKind<WidgetSpec, WidgetStatus>("widget-2");
         List<string> seen = [];
         _world.Start().Call(c => c.Resources.CreateAsync(others, "a", new WidgetSpec(9)));
-        _world.Leader.Host.Create("watch").Post(async () =>
-        {
-            await foreach (var change in _world.Leader.Node.Client.Resources.WatchAsync(Widgets))
+        _world
+            .Leader.Host.Create("watch")
+            .Post(async () =>
             {
-                seen.Add($"{change.Kind} {change.Value.Generation}/{change.Value.ObservedGeneration}");
-            }
-        });
+                await foreach (var change in _world.Leader.Node.Client.Resources.WatchAsync(Widgets))
+                {
+                    seen.Add($"{change.Kind} {change.Value.Generation}/{change.Value.ObservedGeneration}");
+                }
+            });
         _world.RunFor(1);
 
         _world.Create("a");
@@ -210,21 +213,27 @@ public sealed class ReconcilerTests : IDisposable
     {
         _world.Start().Create("a");
         string cluster = _world.State.All<Api.Objects.Cluster>().Single().Id;
-        _world.Call(c => c.Clusters.UpdateAsync(cluster, static spec => spec.Annotations.Labels[WorkerClients.Label] = WorkerClients.ReadOnly));
+        _world.Call(c =>
+            c.Clusters.UpdateAsync(cluster, static spec => spec.Annotations.Labels[WorkerClients.Label] = WorkerClients.ReadOnly)
+        );
         var worker = new SimulatedMachine("worker", 9);
-        _world.Start(worker, Join(_world.Leader.Node, _world.Leader.Endpoint, NodeRole.Worker));
+        _world.Start(worker, ReconcilerWorld.Join(_world.Leader.Node, _world.Leader.Endpoint, NodeRole.Worker));
         _world.Machines.Add(worker);
         _world.Await(worker.Started);
 
-        _world.Await(worker.Host.Create("caller").RunAsync(async () =>
-        {
-            var resources = worker.Node.Client.Resources;
-            var widget = Assert.Single(await resources.ListAsync(Widgets));
-            Assert.Equal(1, widget.Spec.Size);
-            var update = await Assert.ThrowsAsync<SwarmException>(() => resources.UpdateAsync(Widgets, widget, new WidgetSpec(2)));
-            var remove = await Assert.ThrowsAsync<SwarmException>(() => resources.RemoveAsync(Widgets, "a"));
-            Assert.All([update, remove], static e => Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code));
-        }));
+        _world.Await(
+            worker
+                .Host.Create("caller")
+                .RunAsync(async () =>
+                {
+                    var resources = worker.Node.Client.Resources;
+                    var widget = Assert.Single(await resources.ListAsync(Widgets));
+                    Assert.Equal(1, widget.Spec.Size);
+                    var update = await Assert.ThrowsAsync<SwarmException>(() => resources.UpdateAsync(Widgets, widget, new WidgetSpec(2)));
+                    var remove = await Assert.ThrowsAsync<SwarmException>(() => resources.RemoveAsync(Widgets, "a"));
+                    Assert.All([update, remove], static e => Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code));
+                })
+        );
     }
 
     [Fact]
@@ -234,11 +243,14 @@ public sealed class ReconcilerTests : IDisposable
         var notes = new ResourceKind<string, string>("note");
         var lossy = new ResourceKind<LossySpec, string>("lossy");
 
-        Assert.All(["", "A", "a/b"], name => Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => _world.Create(name)).Code));
+        Assert.All(["", "A", "a/b"], name =>
+            Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => _world.Create(name)).Code)
+        );
         Assert.Throws<SwarmException>(() => _world.Call(c => c.Resources.CreateAsync(notes, "a", new string('x', 65_535))));
         Assert.Throws<ArgumentException>(() => _world.Call(c => c.Resources.CreateAsync(lossy, "a", new LossySpec { Items = { 1 } })));
         Assert.Throws<Grpc.Core.RpcException>(() =>
-            _world.Call(c => new Control.ControlClient(c.Invoker).RemoveResourceAsync(new() { ResourceId = id }).ResponseAsync));
+            _world.Call(c => new Control.ControlClient(c.Invoker).RemoveResourceAsync(new() { ResourceId = id }).ResponseAsync)
+        );
 
         var node = new ServiceCollection().AddSwarmNode();
         AddWidgets(node);
@@ -282,8 +294,13 @@ public sealed class ReconcilerTests : IDisposable
         var data = new CustomResourceData { Spec = new string('1', bytes) };
         foreach (int[] chunk in Enumerable.Range(0, count).Chunk(perEntry))
         {
-            _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("fill", tx => Array.ForEach(chunk, i =>
-                ManagedKinds.Write(tx, CustomResourceData.StoredKind, "", CustomResourceData.GetStoredName("filler", $"{i}"), data))));
+            _world.Await(
+                _world.Leader.Node.Manager!.Writer.SubmitAsync("fill", tx =>
+                    Array.ForEach(chunk, i =>
+                        ManagedKinds.Write(tx, CustomResourceData.StoredKind, "", CustomResourceData.GetStoredName("filler", $"{i}"), data)
+                    )
+                )
+            );
         }
 
         Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => _world.Create("a")).Code);
@@ -298,7 +315,8 @@ public sealed class ReconcilerTests : IDisposable
 
         public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) => throw new IOException("boom");
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) =>
+            throw new IOException("boom");
     }
 
     private sealed class LossySpec
@@ -310,6 +328,7 @@ public sealed class ReconcilerTests : IDisposable
     {
         public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => new TaskCompletionSource().Task;
 
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) =>
+            Task.CompletedTask;
     }
 }

@@ -61,7 +61,8 @@ internal sealed class ReconcilerWorld(ulong seed = 1) : SimulatedWorld<Simulated
 
     public void Call(Func<SwarmClient, Task> call) => Await(Leader.Host.Create("caller").RunAsync(() => call(Leader.Node.Client)));
 
-    public CustomResource<WidgetSpec, WidgetStatus> Create(string name) => Call(c => c.Resources.CreateAsync(Widgets, name, new WidgetSpec(1)));
+    public CustomResource<WidgetSpec, WidgetStatus> Create(string name) =>
+        Call(c => c.Resources.CreateAsync(Widgets, name, new WidgetSpec(1)));
 
     public CustomResource<WidgetSpec, WidgetStatus> Update(CustomResource<WidgetSpec, WidgetStatus> widget, int size) =>
         Call(c => c.Resources.UpdateAsync(Widgets, widget, new WidgetSpec(size)));
@@ -75,7 +76,8 @@ internal sealed class ReconcilerWorld(ulong seed = 1) : SimulatedWorld<Simulated
         where TStatus : class =>
         State.GetByName<Api.Objects.Resource>(CustomResourceData.GetStoredName(kind.Name, name)) is { } stored ? kind.Read(stored) : null;
 
-    public double UntilReconciled(string name) => Until(() => Find(name) is { Error: null } found && found.ObservedGeneration == found.Generation);
+    public double UntilReconciled(string name) =>
+        Until(() => Find(name) is { Error: null } found && found.ObservedGeneration == found.Generation);
 
     /// <summary>Gets the whole seconds between the starts of consecutive calls for a widget.</summary>
     public int[] Gaps(string name)
@@ -117,7 +119,10 @@ internal sealed class WidgetReconciler(ReconcilerWorld world, SimulatedMachine m
 {
     private WidgetCall? _call;
 
-    public async Task<ReconcileResult<WidgetStatus>> ReconcileAsync(CustomResource<WidgetSpec, WidgetStatus> resource, CancellationToken cancellationToken)
+    public async Task<ReconcileResult<WidgetStatus>> ReconcileAsync(
+        CustomResource<WidgetSpec, WidgetStatus> resource,
+        CancellationToken cancellationToken
+    )
     {
         await RunAsync(resource, cancellationToken);
         return new(new WidgetStatus(resource.Spec.Size, _call!.Note)) { RequeueAfter = _call.RequeueAfter };

@@ -75,8 +75,10 @@ public sealed class TenantSampleTests
     private static ReconcilerWorld Start(int managers, ulong seed = 1) =>
         new ReconcilerWorld(seed)
         {
-            Application = static node => node
-                .AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o => o.OwnerLabel = TenantReconciler.OwnerLabel),
+            Application = static node =>
+                node.AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o =>
+                    o.OwnerLabel = TenantReconciler.OwnerLabel
+                ),
         }.Start(managers);
 
     private static void Provision(ReconcilerWorld world, string name)
