@@ -61,7 +61,7 @@ public static class SwarmBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerCheck>());
         builder.Services.AddSingleton(new ControllerRegistration(Create));
-        return builder;
+        return EnsureExecutor(builder);
 
         static IController Create(IServiceProvider services)
         {
@@ -91,8 +91,10 @@ public static class SwarmBuilderExtensions
         where T : class, IReactor
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services)));
-        return builder;
+        builder.Services.AddSingleton(
+            new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services))
+        );
+        return EnsureExecutor(builder);
     }
 
     /// <summary>Adds the reconciler for a kind of custom resource. Add it on all nodes that can become managers.</summary>
@@ -101,8 +103,11 @@ public static class SwarmBuilderExtensions
     /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
     /// <exception cref="InvalidOperationException">The kind already has a reconciler.</exception>
     [Experimental("SWARM001")]
-    public static ISwarmBuilder AddReconciler<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler, TSpec, TStatus>(
-        this ISwarmBuilder builder, ResourceKind<TSpec, TStatus> kind, Action<ReconcilerOptions>? configure = null)
+    public static ISwarmBuilder AddReconciler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler,
+        TSpec,
+        TStatus
+    >(this ISwarmBuilder builder, ResourceKind<TSpec, TStatus> kind, Action<ReconcilerOptions>? configure = null)
         where TReconciler : class, IReconciler<TSpec, TStatus>
         where TSpec : class
         where TStatus : class
@@ -115,11 +120,12 @@ public static class SwarmBuilderExtensions
         }
 
         builder.Services.TryAddScoped<TReconciler>();
-        builder.Services.AddSingleton(new ReconcilerRegistration(kind.Name, (manager, services) =>
-            manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)));
-
-        // A reconciler is reason enough to run a node, and every node needs an executor.
-        return builder.UseInProcessExecutor(static _ => { });
+        builder.Services.AddSingleton(
+            new ReconcilerRegistration(kind.Name, (manager, services) =>
+                manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)
+            )
+        );
+        return EnsureExecutor(builder);
     }
 
     /// <summary>Adds a feature with its own resource kinds, controllers and gRPC methods. Add it on all nodes that can become managers.</summary>
@@ -202,4 +208,7 @@ public static class SwarmBuilderExtensions
         ));
         return builder;
     }
+
+    // Extending the leader is reason enough to run a node, but every node needs an executor.
+    private static ISwarmBuilder EnsureExecutor(ISwarmBuilder builder) => builder.UseInProcessExecutor(static _ => { });
 }

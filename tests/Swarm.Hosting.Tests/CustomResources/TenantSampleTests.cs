@@ -69,13 +69,16 @@ public sealed class TenantSampleTests
         Assert.Equal(source.State.GetByName<Service>(Owned)!.Id, target.State.GetByName<Service>(Owned)!.Id);
         target.Call(static c => c.Resources.RemoveAsync(TenantReconciler.Kind, "acme"));
         target.Until(() => target.State.GetByName<Network>(Owned) is null);
+        Assert.Equal(0, target.Logged("will be retried"));
     }
 
     private static ReconcilerWorld Start(int managers, ulong seed = 1) =>
         new ReconcilerWorld(seed)
         {
-            Application = static node => node
-                .AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o => o.OwnerLabel = TenantReconciler.OwnerLabel),
+            Application = static node =>
+                node.AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o =>
+                    o.OwnerLabel = TenantReconciler.OwnerLabel
+                ),
         }.Start(managers);
 
     private static void Provision(ReconcilerWorld world, string name)
