@@ -118,8 +118,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         }
 
         // The next attempt has no error yet, so the last error stays on the screen.
-        string? problem = slot
-            .Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
+        string? problem = slot.Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
             .OrderBy(TaskReasons.CreatedAt)
             .Select(TaskReasons.Of)
             .LastOrDefault(static reason => reason.Length > 0);

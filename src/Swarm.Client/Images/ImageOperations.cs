@@ -165,7 +165,7 @@ public class ImageOperations
     )
     {
         var tasks = new TaskOperations(_calls);
-        var services = new ServiceOperations(_calls, tasks, _calls.Time);
+        var services = new ServiceOperations(_calls, tasks);
         List<Api.TaskSpec?> specs = [.. (await tasks.ListAsync(null, cancellationToken)).Select(static task => task.Spec)];
         foreach (Api.Objects.Service service in await services.ListAsync(null, cancellationToken))
         {

@@ -253,7 +253,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     // The managers protect only the current spec of a service. It can become the previous spec at any moment.
     private async Task<HashSet<string>> GetNeededIdsAsync(CancellationToken cancellationToken)
     {
-        var operations = new ServiceOperations(Calls, new TaskOperations(Calls), Calls.Time);
+        var operations = new ServiceOperations(Calls, new TaskOperations(Calls));
         IReadOnlyList<Service> services = await operations.ListAsync(cancellationToken: cancellationToken);
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (TaskSpec task in services.SelectMany(static s => new[] { s.Spec?.Task, s.PreviousSpec?.Task }).OfType<TaskSpec>())

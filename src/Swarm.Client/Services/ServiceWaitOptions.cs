@@ -26,9 +26,7 @@ public sealed class ServiceWaitOptions
     {
         if (Timeout <= TimeSpan.Zero || StableFor < TimeSpan.Zero)
         {
-            throw new ArgumentException(
-                $"Timeout ({Timeout}) must be greater than 0, and StableFor ({StableFor}) must not be negative."
-            );
+            throw new ArgumentException($"Timeout ({Timeout}) must be greater than 0, and StableFor ({StableFor}) must not be negative.");
         }
     }
 

@@ -41,7 +41,7 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
     public virtual async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
-        var operations = new ServiceOperations(Calls, this, Calls.Time);
+        var operations = new ServiceOperations(Calls, this);
         Service? service = null;
         if (task.ServiceId.Length > 0)
         {
@@ -143,7 +143,7 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
         var events = new List<SelectBy>();
         if (service is not null)
         {
-            string id = (await new ServiceOperations(Calls, this, Calls.Time).ResolveAsync(service, cancellationToken)).Id;
+            string id = (await new ServiceOperations(Calls, this).ResolveAsync(service, cancellationToken)).Id;
             filters.ServiceIds.Add(id);
             events.Add(new SelectBy { ServiceId = id });
         }

@@ -43,8 +43,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         if (newest < Oldest)
         {
             throw Rejected(
-                $"Docker Engine {engineVersion} is too old: it has API {newest}, "
-                    + $"but API {Oldest} (Docker 1.12) or newer is required"
+                $"Docker Engine {engineVersion} is too old: it has API {newest}, " + $"but API {Oldest} (Docker 1.12) or newer is required"
             );
         }
 

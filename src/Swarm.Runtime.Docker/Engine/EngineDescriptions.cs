@@ -21,11 +21,7 @@ internal static class EngineDescriptions
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
 
-    public static NodeDescription Of(
-        SystemInfoResponse info,
-        IEnumerable<VolumeResponse>? volumes,
-        Version version
-    )
+    public static NodeDescription Of(SystemInfoResponse info, IEnumerable<VolumeResponse>? volumes, Version version)
     {
         var engine = new EngineDescription
         {

@@ -8,6 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Client.Tests.Backup;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Testing;
 
 namespace Swarm.Client.Tests.Waiting;
@@ -23,7 +24,10 @@ public sealed class WaitTests
     [InlineData(40)]
     public async Task Waits_FakeClockNeverAdvances_Complete(ulong replicas)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Time = new FakeTimeProvider() }, Cancellation);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Time = new FakeTimeProvider() },
+            Cancellation
+        );
         using var hang = new CancellationTokenSource(TestLimits.Hang);
         ServiceHandle web = await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", replicas), hang.Token);
 
@@ -112,6 +116,20 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public void Wait_ManagerRestartsWhileIdle_Reconnects()
+    {
+        var world = new BlockedService();
+        Task wait = world.BeginWait();
+
+        world.Calls.IsUnreachable = true;
+        world.Cluster.Loop.RunFor(WaitCache.ResyncInterval + (5 * Second));
+        world.Calls.IsUnreachable = false;
+        world.Unblock();
+
+        world.Finish(wait, 5 * Second);
+    }
+
+    [Fact]
     public void Wait_MoreWaitsThanWatches_AllCompleteAndReleaseTheirWatches()
     {
         var world = new BlockedService();
@@ -178,7 +196,10 @@ public sealed class WaitTests
 
         public Task[] BeginWaits(int count, CancellationToken token)
         {
-            Task[] waits = [.. Enumerable.Range(0, count).Select(_ => _user.RunAsync(() => Client.Services.WaitAsync("web", null, this, token)))];
+            Task[] waits =
+            [
+                .. Enumerable.Range(0, count).Select(_ => _user.RunAsync(() => Client.Services.WaitAsync("web", null, this, token))),
+            ];
             Cluster.Loop.RunFor(Second);
             return waits;
         }
@@ -216,6 +237,8 @@ public sealed class WaitTests
 
         public Task LastResponse { get; private set; } = Task.CompletedTask;
 
+        public bool IsUnreachable { get; set; }
+
         public bool SilencesWatches { get; set; }
 
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -224,6 +247,11 @@ public sealed class WaitTests
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation
         )
         {
+            if (IsUnreachable)
+            {
+                throw NotConnectedException.Mark(new SwarmException(SwarmErrorCode.Unavailable, "connection refused"));
+            }
+
             AsyncUnaryCall<TResponse> call = continuation(request, context);
             LastResponse = call.ResponseAsync;
             Count++;

@@ -168,7 +168,8 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            Dictionary<string, ClusterTask> tasks = cache.All<ClusterTask>()
+            Dictionary<string, ClusterTask> tasks = cache
+                .All<ClusterTask>()
                 .GroupBy(static t => t.NodeId)
                 .ToDictionary(static t => t.Key, static t => t.First());
             int pending = nodes.Count(n => !tasks.TryGetValue(n.Id, out ClusterTask? task) || !NetworkCheckPlan.HasEnded(task));
