@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -143,7 +144,7 @@ internal sealed class WaitCache(
 
                 Apply(o, isRemoved);
                 applied++;
-                size = o.Id == subjectId ? 0 : size;
+                size = o.Id == subjectId || HasExited(o) ? 0 : size;
             }
 
             bool hasBacklog = _next.IsCompleted && applied < _objects.Count;
@@ -167,6 +168,10 @@ internal sealed class WaitCache(
             _objects[o.Id] = o;
         }
     }
+
+    // One replica that exits can fail the wait, no matter how many others are pending. A batch job waits for all its tasks.
+    private static bool HasExited(IStoreObject o) =>
+        o is ClusterTask { JobIteration: null, Status.State: TaskState.Complete or TaskState.Failed or TaskState.Rejected };
 
     private static ulong VersionOf(IStoreObject o) => o.Meta?.Version?.Index ?? 0;
 

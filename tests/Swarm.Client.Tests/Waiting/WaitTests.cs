@@ -42,6 +42,32 @@ public sealed class WaitTests
         Assert.Empty(cluster.Workload.Running);
     }
 
+    [Theory]
+    [InlineData(TaskState.Failed)]
+    [InlineData(TaskState.Rejected)]
+    public async Task Wait_OneOfManyTasksFailsUnderAFakeClock_FailsImmediately(TaskState state)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        ServiceSpec spec = ServiceBuilder.From(TestObjects.Spec("web", replicas: 40)).NeverRestart();
+        Service service = await manager.Client.Services.CreateAsync(spec, Cancellation);
+        for (ulong slot = 1; slot <= 40; slot++)
+        {
+            await manager.PutAsync(TestObjects.Task($"t{slot}", service, slot, TaskState.Starting));
+        }
+
+        var calls = new CallCounter();
+        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider());
+        Task wait = client.Services.WaitAsync(service.Id, cancellationToken: Cancellation);
+        await Eventually.TrueAsync(() => calls.Count == 6 && calls.LastResponse.IsCompleted);
+
+        await manager.WriteAsync(tx =>
+            tx.Update(tx.Get<ClusterTask>("t1")!.WithStatus(new() { State = state }).WithDesiredState(TaskState.Shutdown))
+        );
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => wait.WaitAsync(TestLimits.Hang, Cancellation));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
+    }
+
     [Fact]
     public async Task RebalanceWait_FakeClockNeverAdvances_Completes()
     {
