@@ -5,7 +5,11 @@ using static Swarm.Hosting.ConfigurationValues;
 
 namespace Swarm.Hosting;
 
-/// <summary>Reads options from a configuration. Unlike the binder of .NET, it rejects unknown keys.</summary>
+/// <summary>Reads options from configuration, rejecting unknown keys and malformed values.</summary>
+/// <remarks>
+/// The generated .NET binder is too lenient, even with <c>ErrorOnUnknownConfiguration</c>. It ignores a string in place of a list or section,
+/// a section in place of a value, and empty numbers and booleans. It also appends to default lists, and reads a duration of 30 as 30 days.
+/// </remarks>
 /// <param name="setters">The setter for the path of each option. Its keys ignore case.</param>
 internal sealed class ConfigurationReader<TOptions>(Dictionary<string, Action<TOptions, IConfigurationSection>> setters)
 {

@@ -8,7 +8,6 @@ using static Swarm.Hosting.ConfigurationValues;
 namespace Swarm.Hosting;
 
 /// <summary>Reads <see cref="SwarmNodeOptions"/> from a configuration.</summary>
-/// <remarks>The binder of .NET ignores unknown keys, and a text where it expects a list. Each node would then create its own cluster.</remarks>
 internal static class NodeConfiguration
 {
     private static readonly Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>> Setters = new(

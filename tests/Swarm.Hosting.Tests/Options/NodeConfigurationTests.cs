@@ -22,6 +22,8 @@ public sealed class NodeConfigurationTests
     [InlineData("Peers=", "'Swarm:Peers' is empty")]
     [InlineData("Addresses:Listen:0=a", "'Swarm:Addresses:Listen' must have one value")]
     [InlineData("Cluster:Managers=three", "'Swarm:Cluster:Managers' must be a whole number")]
+    [InlineData("Cluster:MinPeers=", "'Swarm:Cluster:MinPeers' must be a whole number")]
+    [InlineData("Tasks:AllowExec=", "'Swarm:Tasks:AllowExec' must be true or false")]
     [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a time")]
     [InlineData("Placement:Rebalance=7", "'Swarm:Placement:Rebalance' must be one of")]
     [InlineData("Placement:EngineLabels=zone", "'Swarm:Placement:EngineLabels' must be a section")]
