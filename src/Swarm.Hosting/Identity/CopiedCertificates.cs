@@ -94,7 +94,8 @@ internal sealed class CopiedCertificates(string path, string copyPath, Certifica
         _first.Clear();
     }
 
-    // A certificate with a changed bit can often still be read. The clock plays no part, because an expired certificate is not damaged.
+    // Loading already rejects provably bad signatures. A flipped bit in the issuer's key ID looks like a certificate from another root
+    // instead, which only matters if the copy is trusted. Expiration is not corruption, so the current time is ignored.
     private bool IsTrusted(NodeCredentials credentials)
     {
         try
