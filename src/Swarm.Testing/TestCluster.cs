@@ -390,6 +390,12 @@ public sealed class TestCluster : IAsyncDisposable
             Manager = new SwarmManagerOptions { Store = new StoreWriterOptions { DetectMutation = _options.DetectsMutation } },
             Loggers = _options.Loggers,
         };
+        if (_clock.IsFake)
+        {
+            // Batched assignments wait for a timer, so tasks would not start or stop until the test advanced the clock.
+            dependencies.Manager.Dispatcher.AssignmentBatchChanges = 1;
+        }
+
         TestNodeHost? program = _options.ConfigureNode is { } configure
             ? new TestNodeHost(options, dependencies, builder =>
                 configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)))
