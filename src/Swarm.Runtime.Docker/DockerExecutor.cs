@@ -15,6 +15,7 @@ using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Internal;
 using NodeDescription = Swarm.Api.NodeDescription;
 using TaskSpec = Swarm.Api.TaskSpec;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker;
 

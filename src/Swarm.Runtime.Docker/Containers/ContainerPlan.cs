@@ -3,6 +3,7 @@ using Docker.DotNet.Models;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Secrets;
 using NodeDescription = Swarm.Api.NodeDescription;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Containers;
 

@@ -3,6 +3,7 @@
 using Docker.DotNet.Models;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
 using Resources = Swarm.Api.Resources;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Containers;
 

@@ -11,6 +11,7 @@ using Swarm.Runtime.Internal;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 using EngineMount = Docker.DotNet.Models.Mount;
 using PortConfig = Swarm.Api.PortConfig;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Containers;
 

@@ -8,6 +8,7 @@ using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Internal;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 

@@ -9,6 +9,7 @@ using NodeDescription = Swarm.Api.NodeDescription;
 using Platform = Swarm.Api.Platform;
 using PluginDescription = Swarm.Api.PluginDescription;
 using Resources = Swarm.Api.Resources;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using Docker.DotNet.Models;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 

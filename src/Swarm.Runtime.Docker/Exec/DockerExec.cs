@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Exec;
 
