@@ -8,6 +8,7 @@ using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Internal;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -43,8 +44,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         if (newest < Oldest)
         {
             throw Rejected(
-                $"Docker Engine {engineVersion} is too old: it has API {newest}, "
-                    + $"but API {Oldest} (Docker 1.12) or newer is required"
+                $"Docker Engine {engineVersion} is too old: it has API {newest}, " + $"but API {Oldest} (Docker 1.12) or newer is required"
             );
         }
 

@@ -9,6 +9,7 @@ using NodeDescription = Swarm.Api.NodeDescription;
 using Platform = Swarm.Api.Platform;
 using PluginDescription = Swarm.Api.PluginDescription;
 using Resources = Swarm.Api.Resources;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -21,11 +22,7 @@ internal static class EngineDescriptions
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
 
-    public static NodeDescription Of(
-        SystemInfoResponse info,
-        IEnumerable<VolumeResponse>? volumes,
-        Version version
-    )
+    public static NodeDescription Of(SystemInfoResponse info, IEnumerable<VolumeResponse>? volumes, Version version)
     {
         var engine = new EngineDescription
         {

@@ -8,6 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Client.Tests.Backup;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Testing;
 
 namespace Swarm.Client.Tests.Waiting;
@@ -23,7 +24,10 @@ public sealed class WaitTests
     [InlineData(40)]
     public async Task Waits_FakeClockNeverAdvances_Complete(ulong replicas)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Time = new FakeTimeProvider() }, Cancellation);
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Time = new FakeTimeProvider() },
+            Cancellation
+        );
         using var hang = new CancellationTokenSource(TestLimits.Hang);
         ServiceHandle web = await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", replicas), hang.Token);
 
@@ -36,6 +40,32 @@ public sealed class WaitTests
 
         await cluster.Client.Services.RemoveAsync(web.Id, new ServiceWaitOptions(), hang.Token);
         Assert.Empty(cluster.Workload.Running);
+    }
+
+    [Theory]
+    [InlineData(TaskState.Failed)]
+    [InlineData(TaskState.Rejected)]
+    public async Task Wait_OneOfManyTasksFailsUnderAFakeClock_FailsImmediately(TaskState state)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        ServiceSpec spec = ServiceBuilder.From(TestObjects.Spec("web", replicas: 40)).NeverRestart();
+        Service service = await manager.Client.Services.CreateAsync(spec, Cancellation);
+        for (ulong slot = 1; slot <= 40; slot++)
+        {
+            await manager.PutAsync(TestObjects.Task($"t{slot}", service, slot, TaskState.Starting));
+        }
+
+        var calls = new CallCounter();
+        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider());
+        Task wait = client.Services.WaitAsync(service.Id, cancellationToken: Cancellation);
+        await Eventually.TrueAsync(() => calls.Count == 6 && calls.LastResponse.IsCompleted);
+
+        await manager.WriteAsync(tx =>
+            tx.Update(tx.Get<ClusterTask>("t1")!.WithStatus(new() { State = state }).WithDesiredState(TaskState.Shutdown))
+        );
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => wait.WaitAsync(TestLimits.Hang, Cancellation));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
     }
 
     [Fact]
@@ -112,6 +142,20 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public void Wait_ManagerRestartsWhileIdle_Reconnects()
+    {
+        var world = new BlockedService();
+        Task wait = world.BeginWait();
+
+        world.Calls.IsUnreachable = true;
+        world.Cluster.Loop.RunFor(WaitCache.ResyncInterval + (5 * Second));
+        world.Calls.IsUnreachable = false;
+        world.Unblock();
+
+        world.Finish(wait, 5 * Second);
+    }
+
+    [Fact]
     public void Wait_MoreWaitsThanWatches_AllCompleteAndReleaseTheirWatches()
     {
         var world = new BlockedService();
@@ -178,7 +222,10 @@ public sealed class WaitTests
 
         public Task[] BeginWaits(int count, CancellationToken token)
         {
-            Task[] waits = [.. Enumerable.Range(0, count).Select(_ => _user.RunAsync(() => Client.Services.WaitAsync("web", null, this, token)))];
+            Task[] waits =
+            [
+                .. Enumerable.Range(0, count).Select(_ => _user.RunAsync(() => Client.Services.WaitAsync("web", null, this, token))),
+            ];
             Cluster.Loop.RunFor(Second);
             return waits;
         }
@@ -216,6 +263,8 @@ public sealed class WaitTests
 
         public Task LastResponse { get; private set; } = Task.CompletedTask;
 
+        public bool IsUnreachable { get; set; }
+
         public bool SilencesWatches { get; set; }
 
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -224,6 +273,11 @@ public sealed class WaitTests
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation
         )
         {
+            if (IsUnreachable)
+            {
+                throw NotConnectedException.Mark(new SwarmException(SwarmErrorCode.Unavailable, "connection refused"));
+            }
+
             AsyncUnaryCall<TResponse> call = continuation(request, context);
             LastResponse = call.ResponseAsync;
             Count++;
