@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Manager;
 

@@ -121,7 +121,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             ];
 
             // A canary update finishes the wait while most tasks are still outdated.
-            int pending = mayFinish || Canaries.AreActive(service) ? 0 : all.Count(task => IsPending(service, task));
+            int pending = mayFinish || service.HasActiveCanaries() ? 0 : all.Count(task => IsPending(service, task));
             await cache.WaitForChangeAsync(pending, limits.Min(), cancellationToken);
         }
     }

@@ -141,7 +141,7 @@ public static class SwarmBuilderExtensions
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, T>());
 
         // A feature is reason enough to run a node, and every node needs an executor.
-        return builder.UseInProcessExecutor(static _ => { });
+        return EnsureExecutor(builder);
     }
 
     /// <summary>

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Hosting.Internal;
 using Swarm.Store;
 using Swarm.Testing;
 
