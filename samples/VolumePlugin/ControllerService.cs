@@ -7,7 +7,6 @@ using RpcType = Swarm.Api.Csi.ControllerServiceCapability.Types.RPC.Types.Type;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>Creates volumes, and attaches them to nodes. The leader of the cluster calls this service.</summary>
-/// <param name="files">The volumes.</param>
 internal sealed class ControllerService(VolumeFiles files) : Controller.ControllerBase
 {
     /// <inheritdoc/>

@@ -9,7 +9,6 @@ namespace Swarm.Samples.VolumePlugin;
 /// Makes volumes available at a path of this node. The agent of the node calls this service. A volume is a symbolic link, which needs no
 /// permissions. A plugin for network storage mounts a file system instead.
 /// </summary>
-/// <param name="files">The volumes.</param>
 /// <param name="position">The node of this plugin.</param>
 internal sealed class NodeService(VolumeFiles files, NodePosition position) : Node.NodeBase
 {

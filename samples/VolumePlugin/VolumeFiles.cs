@@ -47,7 +47,6 @@ internal sealed class VolumeFiles(string root)
 
     /// <summary>Attaches a volume to a node.</summary>
     /// <param name="id">The volume.</param>
-    /// <param name="node">The node.</param>
     /// <param name="isShared">Whether several nodes can use the volume at the same time.</param>
     public void Attach(string id, string node, bool isShared)
     {

@@ -17,7 +17,6 @@ internal static class App
     /// <param name="output">Receives the output.</param>
     /// <param name="error">Receives error messages.</param>
     /// <param name="time">The clock, for certificates.</param>
-    /// <param name="arguments">The arguments.</param>
     /// <returns>The exit code.</returns>
     public static int Run(TextWriter output, TextWriter error, TimeProvider time, string[] arguments)
     {

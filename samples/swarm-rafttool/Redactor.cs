@@ -17,7 +17,6 @@ internal static class Redactor
     private static readonly ByteString Bytes = ByteString.CopyFromUtf8(Placeholder);
 
     /// <summary>Removes the secrets from the object of an action.</summary>
-    /// <param name="action">The action.</param>
     public static void Redact(StoreAction action)
     {
         switch (action.TargetCase)

@@ -27,7 +27,6 @@ internal sealed class StateDirectoryOptions
         };
 
     /// <summary>Creates the option that removes secrets from the output.</summary>
-    /// <returns>The option.</returns>
     public static Option<bool> Redact() =>
         new("--redact") { Description = "Remove secrets from the output: data, keys, tokens, and the values of environment variables" };
 
@@ -36,7 +35,6 @@ internal sealed class StateDirectoryOptions
     /// <param name="description">One line of help.</param>
     /// <param name="symbols">The arguments and options of the command.</param>
     /// <param name="run">Runs the command and returns the exit code.</param>
-    /// <returns>The command.</returns>
     public Command CreateCommand(string name, string description, IEnumerable<Symbol> symbols, Func<StoppedManager, ParseResult, int> run)
     {
         var command = new Command(name, description);

@@ -45,7 +45,6 @@ internal sealed class StoppedManager : IDisposable
     /// <summary>Opens a state directory.</summary>
     /// <param name="directory">The state directory.</param>
     /// <param name="unlockKey">The unlock key of a locked manager; null if there is none.</param>
-    /// <returns>The manager.</returns>
     /// <exception cref="SwarmException">The directory does not belong to a manager, or it is in use.</exception>
     public static StoppedManager Open(string directory, UnlockKey? unlockKey)
     {
@@ -124,7 +123,6 @@ internal sealed class StoppedManager : IDisposable
 
     /// <summary>Creates the store from the snapshot and all committed entries.</summary>
     /// <param name="rejected">Receives the index of each entry without effect, and the reason.</param>
-    /// <returns>The store.</returns>
     public StoreView Replay(Action<ulong, string>? rejected = null) =>
         ReadSnapshot(content => StoreReplay.Run(Recovery.State, content, rejected));
 

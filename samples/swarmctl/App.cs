@@ -73,7 +73,6 @@ internal static class App
 
     /// <summary>Creates the root command with all subcommands.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The root command.</returns>
     public static RootCommand Build(Cli cli)
     {
         var root = new RootCommand("Control a swarm cluster")

@@ -9,7 +9,6 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The environment of one run: output, clock and connection.</summary>
 /// <param name="output">The writer for results.</param>
 /// <param name="error">The writer for errors.</param>
-/// <param name="time">The clock.</param>
 /// <param name="connect">Creates a client for a control socket.</param>
 /// <param name="live">True if the output is a terminal, where the program can redraw its progress.</param>
 internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time, Func<string, SwarmClient> connect, bool live)
@@ -90,7 +89,6 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         };
 
     /// <summary>Throws an error for the user if a condition is false.</summary>
-    /// <param name="condition">The condition.</param>
     /// <param name="message">The error message: one line.</param>
     /// <exception cref="SwarmException">The condition is false.</exception>
     public static void Require(bool condition, string message)
@@ -106,7 +104,6 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     /// <param name="description">One line of help.</param>
     /// <param name="symbols">The arguments and options of the command.</param>
     /// <param name="run">The action.</param>
-    /// <returns>The command.</returns>
     public Command CreateCommand(string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task> run) =>
         CreateCommandWithExitCode(name, description, symbols, async invocation =>
         {
@@ -119,7 +116,6 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     /// <param name="description">One line of help.</param>
     /// <param name="symbols">The arguments and options of the command.</param>
     /// <param name="run">The action.</param>
-    /// <returns>The command.</returns>
     public Command CreateCommandWithExitCode(string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task<int>> run)
     {
         var command = new Command(name, description);
@@ -169,7 +165,6 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
 
     /// <summary>Connects to the cluster. A flag has priority over the variables, and a client file over a socket.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <returns>The client.</returns>
     /// <exception cref="SwarmException">The user set two connections, or the client file cannot be read.</exception>
     public SwarmClient Connect(ParseResult result)
     {
@@ -184,7 +179,6 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     /// <param name="name">The name of the command.</param>
     /// <param name="description">One line of help.</param>
     /// <param name="commands">The subcommands.</param>
-    /// <returns>The command.</returns>
     public static Command CreateGroup(string name, string description, params Command[] commands)
     {
         var group = new Command(name, description);

@@ -8,7 +8,6 @@ internal static class HelpCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string[]> path = new("command") { Description = "Command, such as: service create", Arity = ArgumentArity.ZeroOrMore };

@@ -23,13 +23,11 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
 
     /// <summary>Gets the value of an argument.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="argument">The argument.</param>
     /// <returns>The value.</returns>
     public T Get<T>(Argument<T> argument) => Result.GetRequiredValue(argument);
 
     /// <summary>Gets the value of an option.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="option">The option.</param>
     /// <returns>The value, or the default value if the option is missing.</returns>
     public T? Get<T>(Option<T> option) => Result.GetValue(option);
 
@@ -47,7 +45,6 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
     }
 
     /// <summary>Performs an action for each value of an argument. If it fails for a value, the other values are still processed.</summary>
-    /// <param name="argument">The argument.</param>
     /// <param name="run">The action.</param>
     /// <returns>Completes after the last value.</returns>
     /// <exception cref="SwarmException">The last error. The earlier errors were printed.</exception>
@@ -82,13 +79,11 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
     }
 
     /// <summary>Reads the names of services, nodes and networks. With --no-resolve, ids take the place of the names.</summary>
-    /// <returns>The names.</returns>
     public Task<Names> ReadNamesAsync() => Names.ReadAsync(Client, !Get(Cli.NoResolve), Cancellation);
 
     /// <summary>Prints objects as ids, JSON, a table or with a template, as the flags select.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
     /// <param name="flags">The flags that select the format.</param>
-    /// <param name="objects">The objects.</param>
     /// <param name="id">Gets the id of an object.</param>
     /// <param name="table">Creates the table. It has one row for each object, in the same order.</param>
     public void PrintList<T>(ListFlags flags, IReadOnlyList<T> objects, Func<T, string> id, Func<TextTable> table)

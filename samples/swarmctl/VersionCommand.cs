@@ -10,7 +10,6 @@ internal static class VersionCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         var command = new Command("version", "Print version number of swarmctl");

@@ -117,7 +117,6 @@ internal static class ClusterFlags
 
     /// <summary>Checks whether the node would have to create a cluster, although the user forbids it.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <param name="stateDirectory">The state directory.</param>
     /// <returns>The error. Null if the node can start.</returns>
     public static string? FindMissingCluster(ParseResult parsed, string stateDirectory) =>
         !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory)

@@ -11,7 +11,6 @@ internal static class Creation
 {
     /// <summary>Checks whether the node can create a cluster.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <param name="stateDirectory">The state directory.</param>
     /// <exception cref="SwarmException">The node belongs to a cluster, or has one to join.</exception>
     public static void RequireNoCluster(ParseResult parsed, string stateDirectory)
     {

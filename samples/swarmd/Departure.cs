@@ -19,7 +19,6 @@ internal static class Departure
         };
 
     /// <summary>Checks whether a directory contains the state of a node.</summary>
-    /// <param name="stateDirectory">The directory.</param>
     /// <exception cref="SwarmException">FailedPrecondition: it contains no node of a cluster.</exception>
     public static void RequireNode(string stateDirectory)
     {
@@ -33,7 +32,6 @@ internal static class Departure
     }
 
     /// <summary>Gets whether a directory contains the state of a node.</summary>
-    /// <param name="stateDirectory">The directory.</param>
     public static bool HasNode(string stateDirectory)
     {
         // After a node has left its cluster, the directory still exists, but without these files.

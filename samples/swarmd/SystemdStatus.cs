@@ -9,7 +9,6 @@ namespace Swarmd;
 /// <summary>
 /// Shows the health of the node in <c>systemctl status swarmd</c>. For systemd, each node that runs is active, also without a manager.
 /// </summary>
-/// <param name="node">The node.</param>
 /// <param name="systemd">Receives the text.</param>
 /// <param name="lifetime">Reports the stop.</param>
 /// <param name="host">Has the timeout of the stop.</param>

@@ -33,7 +33,6 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     private readonly MachineNetworks? _machine;
 
     /// <summary>Creates the networks of a node. Does not change the kernel.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="loggers">Creates the loggers. Default: no logs.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>

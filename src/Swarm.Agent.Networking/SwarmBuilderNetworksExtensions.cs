@@ -18,9 +18,7 @@ public static class SwarmBuilderNetworksExtensions
     /// something is missing, the node logs it once (event 900), and runs all other tasks as before.
     /// The node also gets the executor for <c>swarmctl network doctor</c>.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>Several calls configure the same networks, in the order of the calls.</remarks>
     public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions>? configure = null)
     {

@@ -24,7 +24,6 @@ public interface IAgentObserver
     /// <summary>
     /// The manager sent a changed node object. It contains the role, the certificate status, the availability and the labels.
     /// </summary>
-    /// <param name="node">The node.</param>
     void OnNodeChanged(Node node) { }
 
     /// <summary>The manager sent a changed list of managers. The agent already uses the new list.</summary>
@@ -44,6 +43,5 @@ public interface IAgentObserver
     void OnRootCaChanged(ByteString rootCaPem) { }
 
     /// <summary>The manager sent changed keys for gossip and network encryption. The executors already have them.</summary>
-    /// <param name="keys">The keys.</param>
     void OnNetworkKeysChanged(IReadOnlyList<EncryptionKey> keys) { }
 }

@@ -22,7 +22,6 @@ public sealed class BackupCheck : IDisposable
     public ulong Objects { get; private set; }
 
     /// <summary>Checks the next part.</summary>
-    /// <param name="part">The part.</param>
     /// <param name="slice">The objects in the part. Null if the part has no objects.</param>
     /// <returns>The error, as the second half of a sentence. Null if the part is valid.</returns>
     public string? Check(BackupPart part, out StoreSnapshot? slice)

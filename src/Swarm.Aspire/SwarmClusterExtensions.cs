@@ -21,7 +21,6 @@ public static class SwarmClusterExtensions
     /// Adds a cluster with one manager and several workers. They run on this machine, and the dashboard shows them. Each start creates a new
     /// cluster. In a deployment, this has no effect.
     /// </summary>
-    /// <param name="builder">The application.</param>
     /// <param name="name">The name of the manager.</param>
     /// <param name="configure">Changes the options. Default: all default values.</param>
     /// <returns>The manager. Use <c>WithReference</c> to give its control socket to a project.</returns>
@@ -73,7 +72,6 @@ public static class SwarmClusterExtensions
     /// cluster. Each start of the application creates a new cluster. A host that you start again in the dashboard keeps its state.
     /// </summary>
     /// <typeparam name="TProject">The project.</typeparam>
-    /// <param name="builder">The application.</param>
     /// <param name="name">The hosts are named NAME-1, NAME-2 and so on.</param>
     /// <param name="count">The number of hosts. At least 2.</param>
     /// <param name="configure">Changes each host, for example with <c>WithReference</c>.</param>

@@ -12,7 +12,6 @@ public static class SwarmEnvironmentExtensions
     /// Adds a cluster as the target of <c>aspire deploy</c>. All projects and containers of the application become services of one stack.
     /// <c>aspire publish</c> writes a Compose file instead, for <c>swarmctl stack deploy</c>. During development, this has no effect.
     /// </summary>
-    /// <param name="builder">The application.</param>
     /// <param name="name">The name of the environment. It is also the name of the stack, unless the options contain another one.</param>
     /// <param name="configure">Changes the options. Default: all default values.</param>
     /// <returns>The environment. Use it with <c>WithComputeEnvironment</c> if the application has several environments.</returns>
@@ -37,9 +36,7 @@ public static class SwarmEnvironmentExtensions
 
     /// <summary>Changes the service that a resource becomes in a cluster, for example its placement or its limits.</summary>
     /// <typeparam name="T">The type of the resource.</typeparam>
-    /// <param name="builder">The resource.</param>
     /// <param name="configure">Receives the service with the keys and values of a Compose file.</param>
-    /// <returns>The resource.</returns>
     /// <example><c>web.PublishAsSwarmService(service => service["mem_limit"] = "512m");</c></example>
     public static IResourceBuilder<T> PublishAsSwarmService<T>(this IResourceBuilder<T> builder, Action<JsonObject> configure)
         where T : IComputeResource

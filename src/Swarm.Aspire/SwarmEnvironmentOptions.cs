@@ -41,7 +41,6 @@ public sealed class SwarmEnvironmentOptions
     internal Func<SwarmClient>? Connector { get; set; }
 
     /// <summary>Connects to the cluster.</summary>
-    /// <returns>The client.</returns>
     /// <exception cref="SwarmException">The client file cannot be read.</exception>
     internal SwarmClient Connect()
     {

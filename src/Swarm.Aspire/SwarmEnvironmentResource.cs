@@ -34,13 +34,10 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
         ReferenceExpression.Create($"{ApplicationServices.GetName(endpointReference.Resource)}");
 
     /// <summary>Gets whether a resource belongs to this environment.</summary>
-    /// <param name="resource">The resource.</param>
     /// <returns>False if the application selected another environment for it.</returns>
     internal bool IsTargetOf(IResource resource) => resource.GetComputeEnvironment() is not { } selected || selected == this;
 
     /// <summary>Finds the registry for the images of a resource.</summary>
-    /// <param name="resource">The resource.</param>
-    /// <param name="model">The application.</param>
     /// <returns>The registry. Null if the images go directly to the nodes.</returns>
     internal IContainerRegistry? FindRegistry(IResource resource, DistributedApplicationModel model)
     {

@@ -18,7 +18,6 @@ public partial class SwarmClient
     /// <param name="path">The path of the file.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
-    /// <returns>The client.</returns>
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: it is not a valid client file. Unauthenticated: it has expired. If the client
     /// was revoked, its calls fail with PermissionDenied.
@@ -37,7 +36,6 @@ public partial class SwarmClient
     /// <param name="file">The content, for example from <see cref="ClientFile.Parse"/>.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
-    /// <returns>The client.</returns>
     public static SwarmClient Connect(ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -49,7 +47,6 @@ public partial class SwarmClient
     /// <param name="file">The certificates and the key of the client. The addresses in the file are not used.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
-    /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address has another form.</exception>
     public static SwarmClient Connect(Uri manager, ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
     {
@@ -70,7 +67,6 @@ public partial class SwarmClient
     /// <param name="file">The certificates and the key of the client. The addresses in the file are not used.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
-    /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
     public static SwarmClient Connect(
         IEnumerable<string> managers,

@@ -15,7 +15,6 @@ public static class ComposeFile
     /// <summary>Reads files, with the variables of this process.</summary>
     /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
     /// <param name="paths">The paths of the files. They are merged, and later files have priority.</param>
-    /// <returns>The stack.</returns>
     /// <exception cref="SwarmException">
     /// A file cannot be read, or is not valid. The message starts with the file and the line. <see cref="SwarmException.Reason"/> is the id of
     /// a rule in <see cref="ComposeRules"/>.
@@ -25,8 +24,6 @@ public static class ComposeFile
     /// <summary>Reads files.</summary>
     /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
     /// <param name="paths">The paths of the files. They are merged, and later files have priority.</param>
-    /// <param name="options">The options.</param>
-    /// <returns>The stack.</returns>
     /// <exception cref="SwarmException">A file cannot be read, or is not valid. The message starts with the file and the line.</exception>
     public static Stack Load(string stack, IEnumerable<string> paths, ComposeOptions options)
     {
@@ -39,7 +36,6 @@ public static class ComposeFile
     /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
     /// <param name="text">The text, as in a Compose file.</param>
     /// <param name="options">The options. Default: all default values. Relative paths start at the current directory.</param>
-    /// <returns>The stack.</returns>
     /// <exception cref="SwarmException">The text is not valid. The message starts with <c>compose.yml</c> and the line.</exception>
     public static Stack Parse(string stack, string text, ComposeOptions? options = null)
     {

@@ -36,7 +36,6 @@ public sealed class Stack
     public IReadOnlyList<StackWarning> Warnings { get; internal init; } = [];
 
     /// <summary>Creates a copy with other services.</summary>
-    /// <param name="services">The services.</param>
     /// <returns>The copy. It shares the other specs.</returns>
     internal Stack WithServices(IReadOnlyList<ServiceSpec> services) =>
         new(Name)

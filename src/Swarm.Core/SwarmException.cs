@@ -15,12 +15,10 @@ public class SwarmException : Exception
 
     /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/> and its cause.</summary>
     /// <param name="message">The message, in one line.</param>
-    /// <param name="innerException">The cause.</param>
     public SwarmException(string message, Exception innerException)
         : this(SwarmErrorCode.Internal, message, innerException) { }
 
     /// <summary>Creates an error.</summary>
-    /// <param name="code">The code.</param>
     /// <param name="message">The message, in one line: what happened, then what to do.</param>
     /// <param name="innerException">The cause, if there is one.</param>
     public SwarmException(SwarmErrorCode code, string message, Exception? innerException = null)

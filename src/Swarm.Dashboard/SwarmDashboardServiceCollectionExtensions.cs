@@ -14,8 +14,6 @@ public static class SwarmDashboardServiceCollectionExtensions
     /// <c>app.MapSwarmDashboard()</c>, and create links with <see cref="SwarmDashboardLinks.Create(bool)"/>.
     /// </summary>
     /// <param name="services">The services of the application.</param>
-    /// <param name="links">The links.</param>
-    /// <returns>The services.</returns>
     /// <remarks>
     /// This replaces the default authentication of the application. A session lasts 12 hours. The options of the dashboard must not contain
     /// another policy for changes. The session is not a cookie, because browsers send cookies to all ports of a machine. Only the page of

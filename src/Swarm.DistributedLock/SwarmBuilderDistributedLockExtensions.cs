@@ -9,8 +9,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderDistributedLockExtensions
 {
     /// <summary>Adds <see cref="IDistributedLockProvider"/>. Its locks are those of <c>IClusterLocks</c> with the same names.</summary>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>Without a leader, an acquisition throws a <c>SwarmException</c> (Unavailable) after 10 seconds.</remarks>
     public static ISwarmBuilder AddDistributedLockProvider(this ISwarmBuilder builder)
     {

@@ -23,7 +23,6 @@ public static class DockerEngineApiServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The services.</returns>
     public static IServiceCollection AddDockerEngineApi(this IServiceCollection services, Action<DockerEngineApiOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);

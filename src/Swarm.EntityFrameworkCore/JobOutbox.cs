@@ -25,7 +25,6 @@ public class JobOutbox
     /// Gets a client whose jobs become rows of a context. The next <c>SaveChanges</c> stores them, and they run after its commit. Without a
     /// commit, they never run. The client is not thread-safe, like the context.
     /// </summary>
-    /// <param name="context">The context.</param>
     /// <returns>The client. It does not ask the cluster, so its outcome is always <see cref="EnqueueOutcome.Added"/>. It rejects jobs of a batch.</returns>
     /// <exception cref="InvalidOperationException">The application or the model has no outbox for this context.</exception>
     public virtual IJobClient For(DbContext context)

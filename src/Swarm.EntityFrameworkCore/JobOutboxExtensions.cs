@@ -16,9 +16,7 @@ public static class JobOutboxExtensions
     /// which is degraded while jobs cannot leave the outbox.
     /// </summary>
     /// <typeparam name="TContext">The context. Dependency injection must be able to create it in a scope without a request.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">An option is out of its range, or this context already has an outbox.</exception>
     public static ISwarmBuilder AddJobOutbox<TContext>(this ISwarmBuilder builder, Action<JobOutboxOptions>? configure = null)
         where TContext : DbContext
@@ -39,7 +37,6 @@ public static class JobOutboxExtensions
     /// <param name="model">The builder of the model.</param>
     /// <param name="table">The name of the table. Default: <c>swarm_job_outbox</c>.</param>
     /// <param name="schema">Its schema. Default: that of the model.</param>
-    /// <returns>The builder.</returns>
     public static ModelBuilder AddJobOutbox(this ModelBuilder model, string table = "swarm_job_outbox", string? schema = null)
     {
         ArgumentNullException.ThrowIfNull(model);

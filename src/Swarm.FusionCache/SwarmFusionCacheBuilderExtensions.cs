@@ -14,7 +14,6 @@ public static class SwarmFusionCacheBuilderExtensions
     /// may have missed one lets all its entries expire. The application must also call <c>AddSwarmNode</c>.
     /// </summary>
     /// <param name="builder">The result of <c>AddFusionCache</c>.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>With <c>DisableTagging</c>, or with a memory locker of your own, the creation of the cache throws.</remarks>
     public static IFusionCacheBuilder WithSwarmBackplane(this IFusionCacheBuilder builder)
     {

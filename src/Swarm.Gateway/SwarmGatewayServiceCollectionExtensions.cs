@@ -22,7 +22,6 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The services of the program.</param>
     /// <param name="configure">Sets the options. Default: the ports 80 and 443 of all addresses.</param>
-    /// <returns>The services.</returns>
     /// <remarks>The start of the host throws a <see cref="SwarmException"/> if an address is in use. Several calls configure one gateway.</remarks>
     /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)

@@ -19,7 +19,6 @@ public static class SwarmReverseProxyBuilderExtensions
     /// </summary>
     /// <param name="builder">The builder from <c>AddReverseProxy</c>.</param>
     /// <param name="configure">Sets the options of the connection to the cluster. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>
     /// The connection to the cluster is the same as for <see cref="SwarmEndpointsServiceCollectionExtensions.AddSwarmEndpoints"/>.
     /// Endpoints of the program have priority over published services, but fallback endpoints do not.

@@ -35,7 +35,6 @@ internal abstract class BuiltInFeature : ManagerFeature
     /// <summary>Checks a request that removes an object, or changes an object that is not a service.</summary>
     /// <param name="state">The state before the request.</param>
     /// <param name="caller">The caller of the API. Null if code in this process calls the service without a server.</param>
-    /// <param name="stored">The stored object.</param>
     /// <param name="changed">The object after the request. Null for a removal.</param>
     /// <exception cref="SwarmException">The request is rejected.</exception>
     public virtual void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed) { }

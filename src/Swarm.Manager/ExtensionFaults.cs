@@ -22,7 +22,6 @@ internal sealed class ExtensionFaults(ILogger logger)
 
     /// <summary>Logs a failure, and degrades health until <see cref="Clear"/> is called.</summary>
     /// <param name="extension">The kind and name, such as <c>controller 'night'</c>. Only its latest failure is kept.</param>
-    /// <param name="error">The exception.</param>
     /// <param name="retryDelay">The time until the next attempt.</param>
     /// <param name="subject">The object that was being processed, such as <c>service web</c>, or null.</param>
     public void Report(string extension, Exception error, TimeSpan retryDelay, string? subject = null)

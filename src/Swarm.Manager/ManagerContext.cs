@@ -20,7 +20,6 @@ namespace Swarm.Manager;
 /// <param name="Loggers">Creates loggers.</param>
 /// <param name="Ids">Creates ids of sessions and subscriptions.</param>
 /// <param name="Issuer">Signs certificates.</param>
-/// <param name="Time">The clock.</param>
 internal record ManagerContext(
     SwarmManagerOptions Options,
     string NodeId,

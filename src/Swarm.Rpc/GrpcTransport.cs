@@ -15,7 +15,6 @@ public sealed class GrpcTransport(RpcClientOptions? options = null) : IRpcTransp
     /// accepted.
     /// </summary>
     /// <param name="path">The path of the socket.</param>
-    /// <returns>The connection.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the path is empty or too long.</exception>
     public IRpcConnection ConnectUnix(string path) =>
         CreateConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(path), Swarm.Rpc.SwarmRoleNames.Manager);

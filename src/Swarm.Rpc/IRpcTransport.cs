@@ -8,6 +8,5 @@ public interface IRpcTransport
 {
     /// <summary>Creates a connector.</summary>
     /// <param name="trust">The servers to trust, and the credentials of this node.</param>
-    /// <returns>The connector.</returns>
     IRpcConnector CreateConnector(RpcTrust trust);
 }

@@ -56,7 +56,6 @@ public static class RpcAddress
 
     /// <summary>Parses an address to listen on.</summary>
     /// <param name="address">IP:PORT or :PORT. Port 0 selects any free port.</param>
-    /// <returns>The end point.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address is not valid.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -73,7 +72,6 @@ public static class RpcAddress
     }
 
     /// <summary>Parses the path of a socket.</summary>
-    /// <param name="path">The path.</param>
     /// <returns>The end point, with the absolute path.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the path is empty or too long.</exception>
     public static UnixDomainSocketEndPoint ParseSocket(string path)

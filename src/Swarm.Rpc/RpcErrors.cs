@@ -32,7 +32,6 @@ public static class RpcErrors
     private static readonly string[] LibraryTexts = ["Error starting gRPC call", "Error reading next message"];
 
     /// <summary>Gets the gRPC status code of an error code.</summary>
-    /// <param name="code">The error code.</param>
     /// <returns>The gRPC status code.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -55,7 +54,6 @@ public static class RpcErrors
 
     /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
-    /// <returns>The error code.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static SwarmErrorCode ToErrorCode(StatusCode status) =>
@@ -76,7 +74,6 @@ public static class RpcErrors
         };
 
     /// <summary>Creates the exception with which a server reports an error to the client.</summary>
-    /// <param name="error">The error.</param>
     /// <returns>An exception with the status code and the message. Trailers contain the exact error code and the reason.</returns>
     public static RpcException ToRpcException(SwarmException error)
     {
@@ -173,7 +170,6 @@ public static class RpcErrors
     /// Checks whether a manager rejected a call because the calling node was removed from the cluster. This is the information of only that
     /// one manager.
     /// </summary>
-    /// <param name="code">The error code.</param>
     /// <param name="text">The error message.</param>
     /// <param name="nodeId">The node that the message must name. Needed if another manager can have forwarded the call.</param>
     /// <returns>True if the node was removed.</returns>

@@ -46,7 +46,6 @@ public sealed class RpcTrust
     /// Creates a trust for a joining node. It accepts servers whose certificate belongs to a root, and it sends no certificate.
     /// </summary>
     /// <param name="rootPem">The root certificate.</param>
-    /// <returns>The trust.</returns>
     public static RpcTrust RootOnly(ByteString rootPem) => new(rootPem, null);
 
     /// <summary>Creates a trust for a joining node that does not have the root yet. It sends no certificate.</summary>
@@ -54,7 +53,6 @@ public sealed class RpcTrust
 
     /// <summary>Creates a trust for a client, which is not a node. It uses mutual TLS.</summary>
     /// <param name="credentials">The certificate, the key and the root certificate of the client.</param>
-    /// <returns>The trust.</returns>
     public static RpcTrust Client(ClientCredentials credentials)
     {
         ArgumentNullException.ThrowIfNull(credentials);
@@ -65,6 +63,5 @@ public sealed class RpcTrust
     /// Creates a trust for mutual TLS between nodes. Each new connection uses the newest certificate and the newest root.
     /// </summary>
     /// <param name="credentials">The source of the newest credentials.</param>
-    /// <returns>The trust.</returns>
     public static RpcTrust Mutual(NodeCredentialsSource credentials) => new(null, credentials);
 }

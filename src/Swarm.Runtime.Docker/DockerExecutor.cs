@@ -49,7 +49,6 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private string[]? _clearedIds;
 
     /// <summary>Creates an executor. Does not connect to the engine yet.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="time">The clock. Null uses the system clock.</param>
     /// <param name="logger">The logger. Null disables logging.</param>
     /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST or the Docker context is invalid.</exception>

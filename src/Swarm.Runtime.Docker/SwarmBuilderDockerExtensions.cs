@@ -10,9 +10,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderDockerExtensions
 {
     /// <summary>Lets the node run tasks as containers of a Docker Engine.</summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="configure">Sets the options. Null uses the defaults: the engine at DOCKER_HOST or at the usual socket.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
     public static ISwarmBuilder UseDockerExecutor(this ISwarmBuilder builder, Action<DockerExecutorOptions>? configure = null)
     {

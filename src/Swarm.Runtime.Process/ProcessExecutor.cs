@@ -34,7 +34,6 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     private volatile string _hostname = Environment.MachineName;
 
     /// <summary>Creates an executor and locks its state directory. Does not change any process.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="logger">The logger. Null disables logging.</param>
     /// <param name="time">The clock. Null uses the system clock.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>

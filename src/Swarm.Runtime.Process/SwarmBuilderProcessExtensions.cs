@@ -12,9 +12,7 @@ public static class SwarmBuilderProcessExtensions
     /// <summary>
     /// Lets the node run programs of its machine as tasks. Security: every user who can create services can then run programs on this node.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
     public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions>? configure = null)
     {

@@ -23,7 +23,6 @@ public static class RuntimePlugins
     public const string InProcess = RuntimeNames.InProcess;
 
     /// <summary>Gets the name of the runtime that a task needs.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The kind of a generic task. <see cref="Docker"/> for containers and attachments. Empty for a task without a
     /// runtime.</returns>
     public static string NameOf(ClusterTask task) => RuntimeNames.Get(task.Spec);

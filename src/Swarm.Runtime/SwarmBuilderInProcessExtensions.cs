@@ -11,9 +11,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderInProcessExtensions
 {
     /// <summary>Adds an executor. Each task uses the first added executor that can run it.</summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="create">Creates the executor.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder UseExecutor(this ISwarmBuilder builder, Func<IServiceProvider, IExecutor> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -26,10 +24,8 @@ public static class SwarmBuilderInProcessExtensions
     /// Adds the executor that runs tasks as delegates inside this program. Messages that tasks write to the program's loggers also appear
     /// in the log of the task. Several calls configure the same executor.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="register">Registers the delegates by name on the executor.</param>
     /// <param name="configure">Changes the options. By default, tasks can use the services of the application.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder UseInProcessExecutor(
         this ISwarmBuilder builder,
         Action<InProcessExecutor> register,

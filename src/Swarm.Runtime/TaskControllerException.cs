@@ -18,7 +18,6 @@ public sealed class TaskControllerException : Exception
 
     /// <summary>Creates a fatal error with a cause.</summary>
     /// <param name="message">The error text in one line. It becomes the error of the task.</param>
-    /// <param name="innerException">The cause.</param>
     public TaskControllerException(string message, Exception innerException)
         : this(TaskControllerErrorKind.Fatal, message, innerException) { }
 

@@ -15,7 +15,6 @@ public sealed class TaskExitException : Exception
 
     /// <summary>Creates an error with an unknown exit code and a cause.</summary>
     /// <param name="message">The error text in one line.</param>
-    /// <param name="innerException">The cause.</param>
     public TaskExitException(string message, Exception innerException)
         : base(message, innerException) => ExitCode = UnknownExitCode;
 

@@ -11,7 +11,6 @@ public sealed class PlacementContext
     private readonly IObjectReader? _objects;
 
     /// <summary>Creates a context, for example to test a plugin.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="objects">Reads the stored objects. Null means that there are none.</param>
     public PlacementContext(ClusterTask task, IObjectReader? objects = null)
     {
@@ -37,7 +36,6 @@ public sealed class PlacementContext
 
     /// <summary>Gets the stored object with an id.</summary>
     /// <typeparam name="T">The kind of object. A filter that reads it also needs a <see cref="QueueingHint"/> for this kind.</typeparam>
-    /// <param name="id">The id.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     public T? Get<T>(string id)
         where T : class, IStoreObject => _objects?.Get<T>(id);

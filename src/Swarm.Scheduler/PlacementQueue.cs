@@ -159,7 +159,6 @@ public sealed class PlacementQueue
     /// With more than 100 nodes, a later run updates the reasons of waiting tasks after a node has changed. The delay is 1 s for each 5,000
     /// nodes. A suitable node gets its tasks without a delay.
     /// </remarks>
-    /// <param name="now">The current time.</param>
     /// <param name="commit">
     /// Receives each decision: a node, or a new reason why no node is suitable. It can report its changes to the queue immediately or
     /// later. It must not call <see cref="Run"/>.

@@ -92,7 +92,6 @@ public sealed class TaskPlacer
 
     /// <summary>Places tasks of one service version.</summary>
     /// <param name="getNext">Gets the next task. Null if there is none. It is called after the previous task was committed.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="commit">Receives each placement.</param>
     /// <param name="only">The nodes to check, without placement preferences. Null means all nodes.</param>
     /// <returns>The reason why the last task got no node, if all nodes were checked. Otherwise null.</returns>

@@ -20,7 +20,6 @@ public static class SwarmEndpointsServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The services of the program.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The services.</returns>
     /// <remarks>
     /// The connection to the cluster comes from <see cref="SwarmEndpointsOptions.ClientFile"/>, or from a <see cref="SwarmClient"/> in the
     /// services of the program. <c>AddSwarmNode</c> adds such a client. If there is none, the first use throws a

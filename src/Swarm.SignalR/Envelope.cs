@@ -29,7 +29,6 @@ internal enum EnvelopeKind : byte
 }
 
 /// <summary>One message between the hosts of a hub. Immutable.</summary>
-/// <param name="Kind">The kind.</param>
 /// <param name="Targets">Connections, groups or users. To change a group: the connection and the group.</param>
 internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
 {

@@ -9,7 +9,6 @@ public static class SwarmSignalRBuilderExtensions
 {
     /// <summary>Lets each host reach the clients of all hosts. The application must also call <c>AddSwarmNode</c>.</summary>
     /// <param name="builder">The result of <c>AddSignalR</c>.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>A message for other hosts can have 1 MiB in all protocols together. A larger one throws an <see cref="ArgumentException"/>.</remarks>
     public static ISignalRServerBuilder AddSwarmBackplane(this ISignalRServerBuilder builder)
     {

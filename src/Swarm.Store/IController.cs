@@ -35,7 +35,6 @@ public interface IController
     /// matches Head. Do not call <c>TryUpdate</c> while you enumerate derived data that this method changes. If this method throws, the
     /// writer logs the error and skips the object.
     /// </remarks>
-    /// <param name="change">The change.</param>
     /// <param name="head">The state after the complete transaction. Valid during the call.</param>
     void OnChanged(in StoreChange change, IStoreReader head);
 

@@ -24,8 +24,6 @@ public interface IControllerInitContext
     /// Logs that the controller cannot process an object, once for each version of the object. The controller can then continue with the
     /// next object. Use this method as an exception filter: <c>catch (Exception e) when (context.TrySkip(subject, e))</c>.
     /// </summary>
-    /// <param name="subject">The object.</param>
-    /// <param name="error">The exception.</param>
     /// <returns>
     /// True if the controller can skip the object. False if the exception is an internal error of the store, which must not be caught.
     /// </returns>

@@ -19,7 +19,6 @@ public interface IStoreReader
 
     /// <summary>Gets the object with an id.</summary>
     /// <typeparam name="T">One of the ten kinds of stored objects.</typeparam>
-    /// <param name="id">The id.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     T? Get<T>(string id)
         where T : class, IStoreObject;
@@ -70,7 +69,6 @@ public interface IStoreReader
     /// <summary>Gets the tasks of one slot of a service.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <param name="slot">The slot. Tasks of a global service have slot 0.</param>
-    /// <returns>The tasks.</returns>
     IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot);
 
     /// <summary>Gets the tasks that are assigned to a node.</summary>
@@ -81,41 +79,31 @@ public interface IStoreReader
     /// <summary>Gets the tasks of a service that are assigned to a node.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <param name="nodeId">The id of the node.</param>
-    /// <returns>The tasks.</returns>
     IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId);
 
     /// <summary>Gets the nodes with an observed role.</summary>
-    /// <param name="role">The role.</param>
-    /// <returns>The nodes.</returns>
     IEnumerable<Node> NodesByRole(NodeRole role);
 
     /// <summary>Gets the nodes with a membership.</summary>
-    /// <param name="membership">The membership.</param>
-    /// <returns>The nodes.</returns>
     IEnumerable<Node> NodesByMembership(NodeSpec.Types.Membership membership);
 
     /// <summary>Gets the services whose spec refers to a network.</summary>
     /// <param name="networkId">The id of the network.</param>
-    /// <returns>The services.</returns>
     IEnumerable<Service> ServicesByNetwork(string networkId);
 
     /// <summary>Gets the services whose spec refers to a secret.</summary>
     /// <param name="secretId">The id of the secret.</param>
-    /// <returns>The services.</returns>
     IEnumerable<Service> ServicesBySecret(string secretId);
 
     /// <summary>Gets the services whose spec refers to a config.</summary>
     /// <param name="configId">The id of the config.</param>
-    /// <returns>The services.</returns>
     IEnumerable<Service> ServicesByConfig(string configId);
 
     /// <summary>Gets the services that publish a port, in their spec or in their endpoint.</summary>
     /// <param name="port">The published port: 1 to 65535.</param>
-    /// <returns>The services.</returns>
     IEnumerable<Service> ServicesByPublishedPort(uint port);
 
     /// <summary>Gets the resources of a kind.</summary>
     /// <param name="kind">The name of the extension that defines the kind, in any case.</param>
-    /// <returns>The resources.</returns>
     IEnumerable<Resource> ResourcesByKind(string kind);
 }

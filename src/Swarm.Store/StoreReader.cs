@@ -101,15 +101,11 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
 
     /// <summary>Gets the resources of a kind whose id starts with a prefix, in the ordinal order of their ids. It reads no other resources.</summary>
     /// <param name="kind">The kind. Case is ignored.</param>
-    /// <param name="idPrefix">The prefix.</param>
-    /// <returns>The resources.</returns>
     public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) => ResourcesByKind(kind, idPrefix, idPrefix);
 
     /// <summary>Does the same, but begins at an id. So it continues an earlier list.</summary>
     /// <param name="kind">The kind. Case is ignored.</param>
-    /// <param name="idPrefix">The prefix.</param>
     /// <param name="firstId">The lowest id. It need not exist.</param>
-    /// <returns>The resources.</returns>
     public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix, string firstId) =>
         Lookup<Resource>(
                 TableSchema.ResourceByKind,

@@ -157,7 +157,6 @@ public sealed class StoreView : StoreReader
     /// Creates a snapshot with all objects. The snapshot shares its objects with the store: do not modify them. A snapshot of more than
     /// 2 GiB cannot be converted to bytes, because protobuf libraries have this limit.
     /// </summary>
-    /// <returns>The snapshot.</returns>
     public StoreSnapshot ToSnapshot()
     {
         var snapshot = new StoreSnapshot();

@@ -27,7 +27,6 @@ public static class SwarmTestServiceCollectionExtensions
     /// it needs no directory and no port. Call it before or after <c>AddSwarmNode</c>.
     /// </summary>
     /// <param name="services">The services of the application.</param>
-    /// <returns>The services.</returns>
     public static IServiceCollection AddFakeJobs(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -41,7 +40,6 @@ public static class SwarmTestServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="clock">Becomes the <see cref="TimeProvider"/> of the application. Default: the registered one.</param>
-    /// <returns>The services.</returns>
     /// <exception cref="InvalidOperationException">The application has no node.</exception>
     /// <remarks>
     /// Delays, retries, restarts, retention and schedules follow this clock. Raft, leases, certificates and timeouts use the real clock.

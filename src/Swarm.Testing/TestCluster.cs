@@ -205,7 +205,6 @@ public sealed class TestCluster : IAsyncDisposable
     /// Disconnects a node from all others. All messages from and to this node are lost, as with an unplugged cable. Its tasks continue to
     /// run. <see cref="ConvergeAsync"/> then waits until other nodes run their replacements.
     /// </summary>
-    /// <param name="node">The node.</param>
     public void Isolate(TestClusterNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -247,7 +246,6 @@ public sealed class TestCluster : IAsyncDisposable
     /// checks the condition after each step.
     /// </remarks>
     /// <param name="what">The name of the condition for the error message.</param>
-    /// <param name="condition">The condition.</param>
     /// <param name="timeout">The maximum time to wait by the clock of the cluster. Default: 5 min, or 10 min with a fake clock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the condition is true.</returns>

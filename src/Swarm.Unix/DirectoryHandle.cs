@@ -125,7 +125,6 @@ public sealed class DirectoryHandle : IDisposable
     public bool Delete(string name) => new TreeDeletion(_handle, ToName(name), Path.Combine(_path, name)).Run();
 
     /// <summary>Deletes a file or a directory with its content. The directory above it must belong to a trusted user.</summary>
-    /// <param name="path">The path.</param>
     /// <returns>False if the path does not exist.</returns>
     /// <exception cref="IOException">A file cannot be deleted, or the directory contains a mount point.</exception>
     public static bool DeleteTree(string path)

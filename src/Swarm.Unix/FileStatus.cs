@@ -56,7 +56,6 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
 
     /// <summary>Gets the status of an open file.</summary>
     /// <param name="file">The open file.</param>
-    /// <returns>The status.</returns>
     /// <exception cref="IOException">The status cannot be read.</exception>
     public static FileStatus Get(SafeHandle file)
     {

@@ -21,7 +21,6 @@ public static class PrivateFiles
     private const int MoveDelayMilliseconds = 20;
 
     /// <summary>Creates a directory if it does not exist. An existing directory and new parents keep the usual permissions.</summary>
-    /// <param name="path">The path.</param>
     /// <param name="others">Permissions for other users. Ignored on Windows.</param>
     public static void CreateDirectory(string path, UnixFileMode others = UnixFileMode.None)
     {

@@ -202,7 +202,6 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
 
     /// <summary>Waits until the tasks of the manager match the containers on the engines, and the condition is true.</summary>
     /// <param name="what">The text for a timeout error.</param>
-    /// <param name="condition">The condition.</param>
     /// <param name="without">The engines to ignore, because their nodes do not run.</param>
     internal async Task<BehaviourView> WaitUntilAsync(string what, Func<BehaviourView, bool> condition, params int[] without)
     {

@@ -25,7 +25,6 @@ internal static partial class InstallPage
 
     /// <summary>Runs all commands of a chapter.</summary>
     /// <param name="heading">The heading of the chapter.</param>
-    /// <param name="machines">The machines.</param>
     /// <param name="replaced">Replacements in the commands, for example of an address.</param>
     /// <returns>The output of all commands.</returns>
     public static Task<string> RunAsync(string heading, IMachines machines, params (string From, string To)[] replaced) =>

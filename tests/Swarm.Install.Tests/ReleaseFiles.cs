@@ -15,13 +15,10 @@ internal static class ReleaseFiles
     public static async Task<string> GetAsync(string pattern) => Assert.Single(Directory.GetFiles(await GetFolderAsync(), pattern));
 
     /// <summary>Runs eng/release/release.sh.</summary>
-    /// <param name="arguments">The arguments.</param>
     public static Task ReleaseAsync(params string[] arguments) =>
         BuildAsync(Path.Combine(Tool.Root, "eng", "release", "release.sh"), arguments);
 
     /// <summary>Runs a program that builds. Two builds of the same repository would change each other's files, so the second one waits.</summary>
-    /// <param name="program">The program.</param>
-    /// <param name="arguments">The arguments.</param>
     public static async Task BuildAsync(string program, params string[] arguments)
     {
         // Without these variables, servers of the compiler would continue to run, and keep the output open.

@@ -127,7 +127,6 @@ internal sealed class TestManager : IAsyncDisposable
     /// Creates the services next-0, next-1 and so on until a condition is true. Use it for a watch that starts at an unknown time, because it
     /// does not report earlier services.
     /// </summary>
-    /// <param name="condition">The condition.</param>
     /// <param name="text">The text of the condition, for the error if it stays false.</param>
     public async Task CreateServicesUntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
     {

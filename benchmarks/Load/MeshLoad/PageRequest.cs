@@ -22,7 +22,6 @@ internal static class PageRequest
     private static readonly byte[] Request = "GET / HTTP/1.0\r\nHost: web\r\n\r\n"u8.ToArray();
 
     /// <summary>Requests the page.</summary>
-    /// <param name="server">The server.</param>
     /// <param name="maxTime">The time in which the page must be complete.</param>
     /// <param name="hold">How long the connection stays open after the page.</param>
     /// <param name="httpsHost">The host name for TLS. Null for HTTP.</param>

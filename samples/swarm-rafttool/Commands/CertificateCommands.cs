@@ -21,8 +21,6 @@ internal static class CertificateCommands
     /// <summary>Creates the command <c>renew-certs</c>. It is for a cluster that was stopped until all certificates had expired.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <param name="time">The clock.</param>
-    /// <returns>The command.</returns>
     public static Command BuildRenew(StateDirectoryOptions directoryOptions, TextWriter output, TimeProvider time) =>
         directoryOptions.CreateCommand(
             "renew-certs",
@@ -69,7 +67,6 @@ internal static class CertificateCommands
     /// <summary>Creates the command <c>downgrade-key</c>. It is for programs that can only read the older key format.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <returns>The command.</returns>
     public static Command BuildDowngrade(StateDirectoryOptions directoryOptions, TextWriter output) =>
         directoryOptions.CreateCommand(
             "downgrade-key",

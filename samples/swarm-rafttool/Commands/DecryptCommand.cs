@@ -12,7 +12,6 @@ internal static class DecryptCommand
     /// <summary>Creates the command.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <returns>The command.</returns>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
         Argument<string?> argument = new("output directory") { Arity = ArgumentArity.ZeroOrOne, Description = "The same as --output-dir" };

@@ -28,7 +28,6 @@ internal static class DumpObjectCommand
     /// <summary>Creates the command.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <returns>The command.</returns>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
         Argument<string> type = new("type") { Description = string.Join(", ", Kinds.Keys) };

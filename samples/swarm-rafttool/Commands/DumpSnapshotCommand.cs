@@ -13,7 +13,6 @@ internal static class DumpSnapshotCommand
     /// <summary>Creates the command.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <returns>The command.</returns>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
         Option<bool> redact = StateDirectoryOptions.Redact();

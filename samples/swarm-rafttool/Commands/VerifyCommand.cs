@@ -14,7 +14,6 @@ internal static class VerifyCommand
     /// <summary>Creates the command.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
-    /// <returns>The command.</returns>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output) =>
         directoryOptions.CreateCommand("verify", "Read and check everything; the exit code is 1 if there are errors", [], (manager, _) =>
             Run(manager, output)

@@ -12,7 +12,6 @@ internal static class BackupCommands
 {
     /// <summary>Creates the command that saves a backup.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Backup(Cli cli)
     {
         Argument<string> file = File();
@@ -34,7 +33,6 @@ internal static class BackupCommands
 
     /// <summary>Creates the command that restores a backup.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Restore(Cli cli)
     {
         Argument<string> file = File();

@@ -15,7 +15,6 @@ internal static class ClusterCaCommand
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <param name="name">The argument with the name of the cluster.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli, Argument<string> name)
     {
         Option<bool> rotate = new("--rotate") { Description = "Replace the root certificate and all certificates of the nodes" };
@@ -107,7 +106,6 @@ internal static class ClusterCaCommand
     }
 
     /// <summary>Formats the progress as one line.</summary>
-    /// <param name="progress">The progress.</param>
     /// <returns>The line.</returns>
     internal static string Format(RootRotationProgress progress)
     {

@@ -15,7 +15,6 @@ internal sealed class CommandPosition
     private readonly bool _hasOnlyArguments;
 
     /// <summary>Finds the place.</summary>
-    /// <param name="root">The root command.</param>
     /// <param name="before">The complete words before the place, without the name of the program.</param>
     public CommandPosition(RootCommand root, IEnumerable<string> before)
     {
@@ -99,7 +98,6 @@ internal sealed class CommandPosition
     private IEnumerable<Option> Options => Command.Options.Concat(_root.Options.Where(static o => o.Recursive)).Distinct();
 
     /// <summary>Gets whether a word at this place is the first argument of the command.</summary>
-    /// <param name="word">The word.</param>
     /// <returns>False for a flag, the value of a flag, a subcommand or a later argument.</returns>
     public bool IsFirstArgument(string word) =>
         _option is null && _arguments == 0 && (_hasOnlyArguments || !word.StartsWith('-')) && FindCommand(word) is null;

@@ -13,7 +13,6 @@ internal static class CompletionCommand
 
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Command Script(string shell, string script)
@@ -39,8 +38,6 @@ internal static class CompletionCommand
 
     /// <summary>Creates the hidden command <c>__complete</c>, which prints the words that can follow.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <param name="root">The root command.</param>
-    /// <returns>The command.</returns>
     public static Command BuildWords(Cli cli, RootCommand root)
     {
         Argument<string[]> words = new("words") { Arity = ArgumentArity.ZeroOrMore };

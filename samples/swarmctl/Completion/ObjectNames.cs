@@ -14,7 +14,6 @@ internal static class ObjectNames
     public const string RunningTask = "running task";
 
     /// <summary>Reads the names of all objects of a kind.</summary>
-    /// <param name="client">The client.</param>
     /// <param name="kind">The kind, as in the help of arguments and flags: "service", "node" and so on.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The names. Empty for an unknown kind.</returns>

@@ -60,7 +60,6 @@ internal static class EventsCommand
 
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         var filter = new FilterFlag("type=task, event=failed, service=web, node=node-1 or name=web.1", _filters.Keys, _values);

@@ -12,7 +12,6 @@ internal static class ExecArguments
     private const string Name = "program";
 
     /// <summary>Creates the argument for the program.</summary>
-    /// <returns>The argument.</returns>
     public static Argument<string[]> Create() =>
         new(Name)
         {
@@ -21,7 +20,6 @@ internal static class ExecArguments
         };
 
     /// <summary>Marks the words that are not flags of this tool.</summary>
-    /// <param name="root">The root command.</param>
     /// <param name="words">The words after the name of the program.</param>
     /// <returns>The same words, or words with two dashes after the task.</returns>
     public static string[] Mark(RootCommand root, string[] words)

@@ -17,7 +17,6 @@ internal static class ExecCommand
 
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string> id = new(ObjectNames.RunningTask + " ID")

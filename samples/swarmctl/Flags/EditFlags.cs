@@ -37,12 +37,10 @@ internal sealed class EditFlags(
 
     /// <summary>Gets the part of KEY=VALUE that identifies it.</summary>
     /// <param name="text">The pair.</param>
-    /// <returns>The key.</returns>
     public static string KeyOf(string text) => SpecText.ParsePair(text).Key;
 
     /// <summary>Changes a list as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="list">The list.</param>
     public void Apply(ParseResult result, RepeatedField<string> list)
     {
         if (result.IsSet(Replace))
@@ -55,7 +53,6 @@ internal sealed class EditFlags(
 
     /// <summary>Changes a map as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="map">The map.</param>
     public void Apply(ParseResult result, MapField<string, string> map)
     {
         if (result.IsSet(Replace))

@@ -36,7 +36,6 @@ internal sealed record FileReference
 
     /// <summary>Parses references to secrets or configs.</summary>
     /// <param name="text">NAME[:TARGET], separated by commas. Or the fields of one file as KEY=VALUE, separated by commas.</param>
-    /// <returns>The references.</returns>
     /// <exception cref="SwarmException">The text has another format. <see cref="FlagRules"/> contains the reasons.</exception>
     public static IReadOnlyList<FileReference> ParseAll(string text)
     {

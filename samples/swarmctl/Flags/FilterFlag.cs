@@ -57,7 +57,6 @@ internal sealed class FilterFlag
     /// <summary>Creates the flag for objects that have only an id, a name and labels, and some other keys.</summary>
     /// <param name="examples">Examples for the other keys, each with a comma and a space after it.</param>
     /// <param name="keys">The other keys.</param>
-    /// <returns>The flag.</returns>
     public static FilterFlag ForObjects(string examples = "", params string[] keys) =>
         new(examples + "name=web, label=KEY=VALUE or id=ID", [.. _common, .. keys]);
 
@@ -95,7 +94,6 @@ internal sealed class FilterFlag
 
     /// <summary>Checks whether an object matches all filters of the user.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <param name="o">The object.</param>
     /// <param name="matches">Checks a filter for one of the other keys. Default: null, which means that there are none.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o, Func<string, string, bool>? matches = null) =>

@@ -23,7 +23,6 @@ internal static class Flag
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of the value in the help.</param>
-    /// <returns>The option.</returns>
     public static Option<string?> Text(string name, string description, string valueName) =>
         new(name) { Description = description, HelpName = valueName };
 
@@ -31,7 +30,6 @@ internal static class Flag
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
     /// <param name="words">The valid words.</param>
-    /// <returns>The option.</returns>
     public static Option<string?> OneOf(string name, string description, params string[] words) => OneOf(name, description, words, []);
 
     /// <summary>Creates a flag for one of several words. It accepts more words than its help and its errors show.</summary>
@@ -39,7 +37,6 @@ internal static class Flag
     /// <param name="description">One line of help.</param>
     /// <param name="words">The words that are shown.</param>
     /// <param name="hidden">The other valid words.</param>
-    /// <returns>The option.</returns>
     public static Option<string?> OneOf(string name, string description, string[] words, string[] hidden)
     {
         var option = new Option<string?>(name)
@@ -59,7 +56,6 @@ internal static class Flag
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of the value in the help.</param>
     /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
-    /// <returns>The option.</returns>
     public static Option<T?> Parsed<T>(string name, string description, string valueName, Func<string, T> parse)
         where T : class =>
         new(name)
@@ -75,7 +71,6 @@ internal static class Flag
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of the value in the help.</param>
     /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
-    /// <returns>The option.</returns>
     public static Option<T?> Value<T>(string name, string description, string valueName, Func<string, T> parse)
         where T : struct =>
         new(name)
@@ -88,7 +83,6 @@ internal static class Flag
     /// <summary>Creates a flag for a duration.</summary>
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
-    /// <returns>The option.</returns>
     public static Option<TimeSpan?> Duration(string name, string description) => Value(name, description, "duration", GoDuration.Parse);
 
     /// <summary>Creates a flag for the validity of a certificate.</summary>
@@ -100,7 +94,6 @@ internal static class Flag
     /// <summary>Creates a flag for a number that is not negative.</summary>
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
-    /// <returns>The option.</returns>
     public static Option<ulong?> Number(string name, string description) => Value(name, description, "number", Parse.Number);
 
     /// <summary>
@@ -110,7 +103,6 @@ internal static class Flag
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of the value in the help.</param>
-    /// <returns>The option.</returns>
     public static Option<string[]> Texts(string name, string description, string valueName) =>
         Many<string>(name, description, valueName, static text => [text]);
 
@@ -134,7 +126,6 @@ internal static class Flag
     /// <param name="name">The name of the flag, with dashes.</param>
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of one value in the help.</param>
-    /// <returns>The option.</returns>
     public static Option<string[]> List(string name, string description, string valueName) =>
         Many<string>(name, description, valueName, static text => text.Split(','));
 
@@ -144,7 +135,6 @@ internal static class Flag
     /// <param name="description">One line of help.</param>
     /// <param name="valueName">The name of one value in the help.</param>
     /// <param name="parse">Parses the text after the flag. A <see cref="SwarmException"/> describes the valid format.</param>
-    /// <returns>The option.</returns>
     public static Option<T[]> Many<T>(string name, string description, string valueName, Func<string, IEnumerable<T>> parse) =>
         new(name)
         {

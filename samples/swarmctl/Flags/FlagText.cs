@@ -16,7 +16,6 @@ internal static class FlagText
     /// The name or id of a network, or several of them, for example <c>back,alias=db,front</c>. The fields <c>alias</c> and
     /// <c>driver-opt</c> belong to the network before them. Docker writes <c>name=back,alias=db</c>.
     /// </param>
-    /// <returns>The networks.</returns>
     /// <exception cref="SwarmException"><see cref="FlagRules.NetworkForm"/>: the text has another format.</exception>
     public static IReadOnlyList<NetworkAttachmentConfig> ParseNetworks(string text)
     {
@@ -49,8 +48,6 @@ internal static class FlagText
 
     /// <summary>Parses SOURCE:TARGET[:ro|rw].</summary>
     /// <param name="type">The type of the mount.</param>
-    /// <param name="text">The text.</param>
-    /// <returns>The mount.</returns>
     /// <exception cref="SwarmException"><see cref="FlagRules.MountForm"/>: the text has another format.</exception>
     public static Mount ParseMount(MountType type, string text)
     {
@@ -69,7 +66,6 @@ internal static class FlagText
 
     /// <summary>Parses a mount in memory: TARGET[:OPTION[,OPTION…]].</summary>
     /// <param name="text">The text, for example <c>/tmp:size=64m,mode=1777,ro</c>.</param>
-    /// <returns>The mount.</returns>
     /// <exception cref="SwarmException">The text has another format. <see cref="FlagRules"/> contains the reasons.</exception>
     public static Mount ParseTmpfs(string text)
     {
@@ -127,7 +123,6 @@ internal static class FlagText
 
     /// <summary>Parses a generic resource: KIND=COUNT.</summary>
     /// <param name="text">The text, for example <c>gpu=2</c>.</param>
-    /// <returns>The resource.</returns>
     /// <exception cref="SwarmException"><see cref="FlagRules.GenericResource"/>: the text has another format.</exception>
     public static GenericResource ParseGenericResource(string text)
     {

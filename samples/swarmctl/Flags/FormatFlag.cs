@@ -98,7 +98,6 @@ internal sealed record OutputFormat(bool IsJson, Template? Template)
 {
     /// <summary>Parses the value of the flag.</summary>
     /// <param name="text">"json", "text", "table" or a template.</param>
-    /// <returns>The format.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The text is not a format, or the template is invalid.</exception>
     public static OutputFormat Parse(string text)
     {

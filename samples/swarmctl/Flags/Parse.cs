@@ -8,8 +8,6 @@ namespace Swarm.Samples.Swarmctl;
 internal static class Parse
 {
     /// <summary>Parses a number that is not negative.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>The number.</returns>
     /// <exception cref="SwarmException">The text is not a number.</exception>
     public static ulong Number(string text)
     {
@@ -34,10 +32,8 @@ internal static class Parse
     }
 
     /// <summary>Parses a whole number in a range.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="min">The smallest valid number.</param>
     /// <param name="max">The largest valid number.</param>
-    /// <returns>The number.</returns>
     /// <exception cref="SwarmException">The text is not a number in this range.</exception>
     public static long Number(string text, long min, long max)
     {

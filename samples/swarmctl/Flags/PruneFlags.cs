@@ -20,7 +20,6 @@ internal sealed class PruneFlags
 
     /// <summary>Removes objects and prints their names. Objects that are in use stay.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <param name="objects">The objects.</param>
     /// <param name="remove">Removes the object with an id.</param>
     /// <returns>Completes after the last object.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
@@ -71,7 +70,6 @@ internal sealed class PruneFlags
 
     /// <summary>Checks whether an object matches all filters of the user.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <param name="o">The object.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o) => _filter.Matches(run, (key, value) => key switch
             {

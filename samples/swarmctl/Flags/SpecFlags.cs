@@ -9,7 +9,6 @@ namespace Swarm.Samples.Swarmctl;
 internal static class SpecFlags
 {
     /// <summary>Replaces all pairs of a map, for example labels.</summary>
-    /// <param name="map">The map.</param>
     /// <param name="pairs">The new pairs, as KEY=VALUE.</param>
     public static void ReplacePairs(MapField<string, string> map, IEnumerable<string> pairs)
     {
@@ -24,7 +23,6 @@ internal static class SpecFlags
     /// <summary>Converts flags to a log driver.</summary>
     /// <param name="name">The name of the driver; null if the flag is missing.</param>
     /// <param name="options">The options of the driver; null or empty if the flag is missing.</param>
-    /// <param name="current">The current driver.</param>
     /// <returns>The new driver; null for none.</returns>
     public static Driver? LogDriver(string? name, string[]? options, Driver? current)
     {
@@ -40,7 +38,6 @@ internal static class SpecFlags
 
     /// <summary>Replaces the elements of a list.</summary>
     /// <typeparam name="T">The type of an element.</typeparam>
-    /// <param name="list">The list.</param>
     /// <param name="values">The new elements.</param>
     public static void Replace<T>(RepeatedField<T> list, IEnumerable<T> values)
     {

@@ -44,7 +44,6 @@ internal sealed class NodeImageResults
 
     /// <summary>Gets the name of a node.</summary>
     /// <param name="nodeId">Its id.</param>
-    /// <returns>The name.</returns>
     public string GetName(string nodeId) => _names.Node(nodeId);
 
     /// <summary>Reads results and prints the errors.</summary>

@@ -46,7 +46,6 @@ internal sealed class LogFlags
 
     /// <summary>Gets the options for the API.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <returns>The options.</returns>
     public LogSubscriptionOptions GetOptions(Invocation run)
     {
         LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = run.Get(_follow) }.WithLastLines(run.Get(_tail) ?? -1);

@@ -13,7 +13,6 @@ internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
 
     /// <summary>Parses the value, with the forms that <c>docker service logs</c> accepts.</summary>
     /// <param name="text">A duration, a time in RFC 3339, a date, or seconds since 1970. A time without a time zone is local.</param>
-    /// <returns>The start.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The text has another form.</exception>
     public static LogStart Parse(string text)
     {
@@ -37,7 +36,5 @@ internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
     }
 
     /// <summary>Gets the time. For <c>--since</c>, this is the time of the oldest line to print.</summary>
-    /// <param name="now">The current time.</param>
-    /// <returns>The time.</returns>
     public DateTimeOffset Get(DateTimeOffset now) => Time ?? now - Age;
 }

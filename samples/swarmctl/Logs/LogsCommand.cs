@@ -16,7 +16,6 @@ internal static class LogsCommand
 
     /// <summary>Creates the command for services. As in docker's tool, the user can also select a task.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForServices(Cli cli) =>
         Create(
             cli,
@@ -38,7 +37,6 @@ internal static class LogsCommand
 
     /// <summary>Creates the command for tasks.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForTasks(Cli cli) =>
         Create(
             cli,
@@ -50,7 +48,6 @@ internal static class LogsCommand
 
     /// <summary>Creates the command for nodes.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForNodes(Cli cli) =>
         Create(
             cli,

@@ -115,7 +115,6 @@ internal sealed class NetworkCreateFlags
 
     /// <summary>Converts the flags to a spec.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <returns>The spec.</returns>
     /// <exception cref="SwarmException">
     /// The name is missing, an address does not belong to a subnet, or a flag is not for networks of a cluster.
     /// </exception>

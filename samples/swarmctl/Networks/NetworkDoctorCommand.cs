@@ -10,7 +10,6 @@ internal static class NetworkDoctorCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Option<string[]> networks = Flag.List("--network", "Check only these networks (default: all that running tasks use)", "name");
@@ -48,8 +47,6 @@ internal static class NetworkDoctorCommand
     }
 
     /// <summary>Prints a report.</summary>
-    /// <param name="output">The writer.</param>
-    /// <param name="report">The report.</param>
     internal static void Print(TextWriter output, NetworkReport report)
     {
         string names = Human.Count(report.Names, "name"),

@@ -11,9 +11,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class NetworkFields
 {
     /// <summary>Gets the fields of a network.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="users">What uses the network.</param>
-    /// <returns>The fields.</returns>
     public static FieldList Of(Network network, NetworkUsers users)
     {
         NetworkSpec spec = network.Spec ?? new NetworkSpec();

@@ -22,7 +22,6 @@ internal sealed record NetworkUsers(
 {
     /// <summary>Finds everything that uses a network.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <param name="network">The network.</param>
     /// <returns>The result.</returns>
     public static async Task<NetworkUsers> ReadAsync(Invocation run, Network network)
     {
@@ -59,7 +58,6 @@ internal sealed record NetworkUsers(
     }
 
     /// <summary>Describes how many addresses of a subnet are in use.</summary>
-    /// <param name="subnet">The subnet.</param>
     /// <returns>For example <c>3 of 254 addresses</c>. An IPv6 subnet has practically no limit.</returns>
     public string CountAddresses(IPNetwork subnet)
     {

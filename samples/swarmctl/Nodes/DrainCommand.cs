@@ -10,7 +10,6 @@ internal static class DrainCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string[]> nodes = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);

@@ -10,9 +10,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class NodeFields
 {
     /// <summary>Gets the fields of a node.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="leaderOnlyWork">The names of the leader-only work that the node holds.</param>
-    /// <returns>The fields.</returns>
     public static FieldList Of(Node node, IEnumerable<string> leaderOnlyWork)
     {
         var fields = new FieldList();
@@ -57,7 +55,6 @@ internal static class NodeFields
     }
 
     /// <summary>Gets the status of a node as a manager.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>JOINING until the manager can vote. Empty for a worker.</returns>
     public static string GetManagerStatus(Node node)
     {

@@ -18,7 +18,6 @@ internal static class NodeReference
     /// <summary>Finds a node by its id, its name, the first characters of its id, or the word <c>self</c>.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="reference">The text of the user.</param>
-    /// <returns>The node.</returns>
     /// <exception cref="SwarmException">No node matches, or more than one, or the manager does not report its node.</exception>
     public static async Task<Node> ResolveAsync(Invocation run, string reference) =>
         reference == Self

@@ -13,7 +13,6 @@ internal sealed class FieldList
 
     /// <summary>Adds a name with its value.</summary>
     /// <param name="name">The name, with its indentation.</param>
-    /// <param name="value">The value.</param>
     public void Add(string name, string value) => _lines.Add((name, ": " + value));
 
     /// <summary>Adds a name with its value if the value is not empty.</summary>
@@ -36,9 +35,7 @@ internal sealed class FieldList
     public void AddLine(string text) => _lines.Add((text, null));
 
     /// <summary>Adds labels below a heading, ordered by name. Adds nothing if there are no labels.</summary>
-    /// <param name="heading">The heading.</param>
     /// <param name="indent">The indentation of each label.</param>
-    /// <param name="labels">The labels.</param>
     public void AddLabels(string heading, string indent, IEnumerable<KeyValuePair<string, string>>? labels)
     {
         bool first = true;
@@ -55,7 +52,6 @@ internal sealed class FieldList
     }
 
     /// <summary>Writes the list.</summary>
-    /// <param name="output">The writer.</param>
     public void WriteTo(TextWriter output)
     {
         for (int start = 0; start < _lines.Count; )

@@ -11,7 +11,6 @@ internal static class Human
 
     /// <summary>Formats the time since an event: "30 seconds ago", "About an hour ago".</summary>
     /// <param name="when">The time of the event; null if it is unknown.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The text; empty if the time is unknown.</returns>
     public static string Ago(Timestamp? when, DateTimeOffset now) =>
         when is null ? "" : FormatDuration(now - when.ToDateTimeOffset()) + " ago";

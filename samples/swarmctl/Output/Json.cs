@@ -17,12 +17,10 @@ internal static class Json
     private static readonly JsonFormatter _lineFormatter = new(_settings);
 
     /// <summary>Writes one object.</summary>
-    /// <param name="output">The writer.</param>
     /// <param name="message">The object.</param>
     public static void Write(TextWriter output, IMessage message) => output.WriteLine(Format(message));
 
     /// <summary>Writes objects as an array.</summary>
-    /// <param name="output">The writer.</param>
     /// <param name="messages">The objects.</param>
     public static void Write(TextWriter output, IEnumerable<IMessage> messages) =>
         output.WriteLine("[" + string.Join(",\n", messages.Select(Format)) + "]");

@@ -20,10 +20,8 @@ internal sealed partial class Names(
     private static readonly Dictionary<string, string> _none = [];
 
     /// <summary>Reads the names from the cluster.</summary>
-    /// <param name="client">The client.</param>
     /// <param name="resolve">False to use ids instead of names.</param>
     /// <param name="cancellationToken">Stops the call.</param>
-    /// <returns>The names.</returns>
     public static async Task<Names> ReadAsync(SwarmClient client, bool resolve, CancellationToken cancellationToken)
     {
         if (!resolve)
@@ -43,19 +41,16 @@ internal sealed partial class Names(
 
     /// <summary>Sorts objects by their names. Numbers count with their value, so node-2 is before node-10.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
-    /// <param name="objects">The objects.</param>
     /// <param name="name">Gets the name of an object.</param>
     /// <returns>The sorted objects. Objects with the same name keep their order.</returns>
     public static T[] Sort<T>(IEnumerable<T> objects, Func<T, string> name) =>
         [.. objects.OrderBy(o => SortKey(name(o)), StringComparer.Ordinal)];
 
     /// <summary>Gets a text that sorts like a name, and numbers in the name by their value. Compare it by ordinals.</summary>
-    /// <param name="name">The name.</param>
     /// <returns>The text.</returns>
     public static string SortKey(string name) => Number().Replace(name, static n => n.Value.PadLeft(20, '0'));
 
     /// <summary>Gets the name of a node. If the node has no name, this is its hostname.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>The name; empty for none.</returns>
     public static string NodeName(Node node) =>
         node.Spec?.Annotations is { Name.Length: > 0 } annotations ? annotations.Name : node.Description?.Hostname ?? "";
@@ -67,12 +62,10 @@ internal sealed partial class Names(
         services.TryGetValue(id, out Service? service) && ObjectNaming.GetName(service) is { Length: > 0 } name ? name : id;
 
     /// <summary>Gets whether the slot of a task has a number. In global services, each node is a slot.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if it has a number.</returns>
     public bool HasSlotNumber(ClusterTask task) => task.HasSlotNumber(services.GetValueOrDefault(task.ServiceId));
 
     /// <summary>Gets the part of the name of a task that identifies its slot.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The number of the slot, or the name of the node.</returns>
     public string Slot(ClusterTask task) => HasSlotNumber(task) ? task.Slot.ToString(CultureInfo.InvariantCulture) : Node(task.NodeId);
 

@@ -8,7 +8,6 @@ internal static class ReferenceNames
 {
     /// <summary>Reads the names. Calls the cluster only if a spec has such a reference.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <param name="specs">The specs.</param>
     /// <returns>The names by id. Empty with --no-resolve. Objects that were removed are missing.</returns>
     public static async Task<IReadOnlyDictionary<string, string>> ReadAsync(Invocation run, IEnumerable<TaskSpec?> specs)
     {

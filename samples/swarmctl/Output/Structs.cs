@@ -21,13 +21,10 @@ internal static class Structs
     }
 
     /// <summary>Creates a text value.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>The value.</returns>
     public static Value Text(string text) => Value.ForString(text);
 
     /// <summary>Creates a time value, in RFC 3339.</summary>
     /// <param name="time">The time. Null if it is unknown.</param>
-    /// <returns>The value.</returns>
     public static Value Time(DateTimeOffset? time) =>
         time is { } known ? Value.ForString(Human.FormatTime(Timestamp.FromDateTimeOffset(known))) : Value.ForNull();
 
@@ -35,7 +32,6 @@ internal static class Structs
     /// <typeparam name="T">The type of the objects.</typeparam>
     /// <param name="items">The objects.</param>
     /// <param name="convert">Converts an object.</param>
-    /// <returns>The value.</returns>
     public static Value List<T>(IEnumerable<T> items, Func<T, Struct> convert) =>
         Value.ForList([.. items.Select(i => Value.ForStruct(convert(i)))]);
 }

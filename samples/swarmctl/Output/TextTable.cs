@@ -6,7 +6,6 @@ namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A plain text table with headings. Each column is as wide as its widest cell, plus a gap.</summary>
 /// <param name="gap">The number of spaces between columns.</param>
-/// <param name="headings">The headings.</param>
 internal sealed class TextTable(int gap, params string[] headings)
 {
     /// <summary>The gap in tables of <c>ls</c>.</summary>
@@ -38,7 +37,6 @@ internal sealed class TextTable(int gap, params string[] headings)
     public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => ForeignText.Clean(c.ReplaceLineEndings(" "))));
 
     /// <summary>Adds a column that only templates can use, for example because its values are long.</summary>
-    /// <param name="heading">The heading.</param>
     /// <param name="cells">The values, one for each row.</param>
     public TextTable AddHidden(string heading, IEnumerable<string> cells)
     {
@@ -69,7 +67,6 @@ internal sealed class TextTable(int gap, params string[] headings)
     }
 
     /// <summary>Writes each row with a template.</summary>
-    /// <param name="output">The writer.</param>
     /// <param name="template">The template. It can use the columns, and the fields of the objects.</param>
     /// <param name="objects">The object of each row.</param>
     /// <exception cref="Swarm.Core.SwarmException">The template uses a field that does not exist.</exception>
@@ -103,7 +100,6 @@ internal sealed class TextTable(int gap, params string[] headings)
     }
 
     /// <summary>Writes the table.</summary>
-    /// <param name="output">The writer.</param>
     public void WriteTo(TextWriter output)
     {
         int last = _rows[0].Length - 1;

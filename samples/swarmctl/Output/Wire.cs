@@ -8,13 +8,11 @@ internal static class Wire
 {
     /// <summary>Gets the API name of a value.</summary>
     /// <typeparam name="T">The enum type.</typeparam>
-    /// <param name="value">The value.</param>
     /// <returns>Capital letters, with underscores between words: ROLLBACK_STARTED.</returns>
     public static string Name<T>(T value)
         where T : struct, Enum => Name((Enum)value);
 
     /// <summary>Gets the API name of a value whose type is known only at run time.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>Capital letters, with underscores between words: ROLLBACK_STARTED.</returns>
     public static string Name(Enum value)
     {

@@ -12,7 +12,6 @@ internal static class RebalanceCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string[]> ids = new("service ID")
@@ -61,7 +60,6 @@ internal static class RebalanceCommand
 
     /// <summary>Formats the progress as one line.</summary>
     /// <param name="status">The progress.</param>
-    /// <returns>The line.</returns>
     internal static string Line(RebalanceStatus status)
     {
         if (status.State == State.None)

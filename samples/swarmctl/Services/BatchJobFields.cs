@@ -12,10 +12,8 @@ internal static class BatchJobFields
 {
     /// <summary>Adds the last runs and the schedule of a batch job. Adds nothing for other services.</summary>
     /// <param name="fields">The list of fields.</param>
-    /// <param name="service">The service.</param>
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="planned">What the leader plans, and what became of the last planned times.</param>
-    /// <param name="now">The current time.</param>
     public static void Add(
         FieldList fields,
         Service service,

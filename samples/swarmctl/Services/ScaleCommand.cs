@@ -11,7 +11,6 @@ internal static class ScaleCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string[]> scales = new("service ID=replicas")
@@ -45,7 +44,6 @@ internal static class ScaleCommand
     }
 
     /// <summary>Prints a note if a change has ended the automatic scaling of a service.</summary>
-    /// <param name="run">The run.</param>
     /// <param name="before">The service before the change.</param>
     /// <returns>Completes when the note is printed.</returns>
     public static async Task ReportEndAsync(Invocation run, Service before)

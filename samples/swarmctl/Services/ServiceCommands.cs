@@ -192,7 +192,6 @@ internal static class ServiceCommands
 
     /// <summary>Creates the command that lists the services of a stack.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ListOfStack(Cli cli)
     {
         Argument<string> stack = new("stack") { Description = "Name of the stack" };

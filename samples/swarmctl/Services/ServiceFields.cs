@@ -13,14 +13,11 @@ namespace Swarm.Samples.Swarmctl;
 internal static class ServiceFields
 {
     /// <summary>Gets the fields of a service.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="status">The numbers of its tasks.</param>
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="names">The names of nodes.</param>
     /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
     /// <param name="planned">The planned times of a batch job with a schedule.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The fields.</returns>
     public static FieldList Of(
         Service service,
         ServiceStatus status,
@@ -101,7 +98,6 @@ internal static class ServiceFields
     /// Formats the number of running and desired tasks, for example "3/5". For a batch job, the text has the numbers of completed and of
     /// all tasks.
     /// </summary>
-    /// <param name="service">The service.</param>
     /// <param name="status">The numbers of its tasks.</param>
     /// <returns>The text.</returns>
     public static string Replicas(Service service, ServiceStatus status) =>

@@ -107,7 +107,6 @@ internal sealed class WaitFlags
 
     /// <summary>Formats the progress as one line.</summary>
     /// <param name="progress">The progress of the service.</param>
-    /// <returns>The line.</returns>
     internal static string Line(ServiceProgress progress)
     {
         string state = progress.Phase switch

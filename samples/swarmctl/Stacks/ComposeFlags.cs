@@ -40,7 +40,6 @@ internal sealed class ComposeFlags
 
     /// <summary>Gets the options for reading the files.</summary>
     /// <param name="run">The run of the command.</param>
-    /// <returns>The options.</returns>
     public ComposeOptions GetOptions(Invocation run) =>
         new()
         {

@@ -11,7 +11,6 @@ internal static class StackDeployCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string> name = new("stack") { Description = "Name of the stack. The names of its services start with it" };

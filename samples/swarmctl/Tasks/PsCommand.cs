@@ -26,7 +26,6 @@ internal static class PsCommand
 
     /// <summary>Creates the command for services.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForServices(Cli cli)
     {
         Argument<string[]> ids = new("service ID") { Description = "IDs or names of services", Arity = ArgumentArity.OneOrMore };
@@ -37,7 +36,6 @@ internal static class PsCommand
 
     /// <summary>Creates the command for stacks.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForStacks(Cli cli)
     {
         Argument<string[]> names = new("stack") { Description = "Names of stacks", Arity = ArgumentArity.OneOrMore };
@@ -54,7 +52,6 @@ internal static class PsCommand
 
     /// <summary>Creates the command for nodes.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForNodes(Cli cli)
     {
         Argument<string[]> ids = new("node ID")

@@ -10,7 +10,6 @@ namespace Swarm.Samples.Swarmctl;
 internal static class PsTable
 {
     /// <summary>Sorts tasks as in the table: by service and slot. The current task of a slot is first, then the newest.</summary>
-    /// <param name="tasks">The tasks.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The sorted tasks.</returns>
     public static IReadOnlyList<ClusterTask> Sort(IEnumerable<ClusterTask> tasks, Names names) =>
@@ -28,7 +27,6 @@ internal static class PsTable
     /// <summary>Creates the table.</summary>
     /// <param name="tasks">The result of <see cref="Sort"/>, or a part of it.</param>
     /// <param name="names">The names of services and nodes.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The table. Older tasks of a slot are below its newest task, and marked.</returns>
     public static TextTable Create(IReadOnlyList<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
@@ -54,7 +52,6 @@ internal static class PsTable
     }
 
     /// <summary>Gets the name of the slot of a task: SERVICE.SLOT. A task of a global service has SERVICE.NODE.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The name. The id of the task if it has no service.</returns>
     public static string NameOf(ClusterTask task, Names names) =>

@@ -8,8 +8,6 @@ using Swarm.Core;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>service why</c> and <c>task why</c>.</summary>
-/// <param name="output">The writer.</param>
-/// <param name="now">The current time.</param>
 /// <param name="all">True to print every slot and every node. Otherwise equal slots are printed once, and long lists are cut.</param>
 internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool all)
 {
@@ -18,7 +16,6 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     private const int MaxDecisions = 5;
 
     /// <summary>Converts the story of a service for JSON and templates.</summary>
-    /// <param name="story">The story.</param>
     /// <returns>The message.</returns>
     public static Struct ToStruct(ServiceStory story) =>
         Structs.Of(
@@ -40,7 +37,6 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         );
 
     /// <summary>Converts the story of a slot for JSON and templates.</summary>
-    /// <param name="story">The story.</param>
     /// <returns>The message.</returns>
     public static Struct ToStruct(SlotStory story) =>
         Structs.Of(
@@ -55,7 +51,6 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         );
 
     /// <summary>Prints the story of a service.</summary>
-    /// <param name="story">The story.</param>
     public void Write(ServiceStory story)
     {
         WriteLine($"{story.Progress.Name}: {story.Summary}.");
@@ -121,7 +116,6 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     }
 
     /// <summary>Prints the story of a slot.</summary>
-    /// <param name="story">The story.</param>
     public void Write(SlotStory story)
     {
         string since = story.Since is { } start ? $" (for {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";

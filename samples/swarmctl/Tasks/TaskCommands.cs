@@ -23,7 +23,6 @@ internal static class TaskCommands
         );
 
     /// <summary>Creates the argument for the id of a task.</summary>
-    /// <returns>The argument.</returns>
     public static Argument<string> Id() => new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
 
     private static Command Inspect(Cli cli)

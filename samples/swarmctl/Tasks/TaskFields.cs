@@ -10,11 +10,8 @@ namespace Swarm.Samples.Swarmctl;
 internal static class TaskFields
 {
     /// <summary>Gets the fields of a task.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <param name="references">The names of the secrets, configs and volumes of a process, by id.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The fields.</returns>
     public static FieldList Of(ClusterTask task, Names names, IReadOnlyDictionary<string, string> references, DateTimeOffset now)
     {
         var fields = new FieldList();
@@ -31,7 +28,6 @@ internal static class TaskFields
     }
 
     /// <summary>Formats a port as "8080/tcp". If the port of the task is different, the text also contains this port.</summary>
-    /// <param name="port">The port.</param>
     /// <returns>The text.</returns>
     public static string Port(PortConfig port)
     {

@@ -15,7 +15,6 @@ internal static class TaskTables
     private static readonly string[] _inspectHeadings = ["Task ID", "Service", "Slot", "Image", "Desired State", "Last State", "Node"];
 
     /// <summary>Gets whether a table without --all contains a task.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if the task runs or should run, or if it is the completed task of a batch job.</returns>
     public static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 
@@ -23,8 +22,6 @@ internal static class TaskTables
     /// <param name="tasks">The tasks, in order.</param>
     /// <param name="all">All existing tasks. A task that does not run yet shows the error of its predecessor.</param>
     /// <param name="names">The names of services and nodes.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The table.</returns>
     public static TextTable List(
         IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<ClusterTask> all,
@@ -47,8 +44,6 @@ internal static class TaskTables
     /// <param name="tasks">The tasks, in any order.</param>
     /// <param name="all">All existing tasks. A task that does not run yet shows the error of its predecessor.</param>
     /// <param name="names">The names of services and nodes.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The table.</returns>
     public static TextTable Inspect(IEnumerable<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
     {
         return Make(TextTable.InspectGap, _inspectHeadings, PsTable.Sort(tasks, names), all, names, t =>
@@ -65,13 +60,10 @@ internal static class TaskTables
     }
 
     /// <summary>Formats a state as in the API.</summary>
-    /// <param name="state">The state.</param>
     /// <returns>The name in capital letters.</returns>
     public static string State(TaskState state) => state.ToString().ToUpperInvariant();
 
     /// <summary>Formats the last reported state of a task and its age.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The text, for example <c>RUNNING 3 seconds ago</c>.</returns>
     public static string LastState(ClusterTask task, DateTimeOffset now)
     {

@@ -9,7 +9,6 @@ internal static class WhyCommand
 {
     /// <summary>Creates the command for services.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForServices(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -28,7 +27,6 @@ internal static class WhyCommand
 
     /// <summary>Creates the command for tasks.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command ForTasks(Cli cli)
     {
         Argument<string> id = TaskCommands.Id();

@@ -14,7 +14,6 @@ internal static class StatsCommand
 
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string[]> ids = new("service ID")

@@ -51,8 +51,6 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
 
     /// <summary>Creates the table.</summary>
     /// <param name="by">One of <c>task</c>, <c>service</c> and <c>node</c>.</param>
-    /// <param name="rows">The rows.</param>
-    /// <returns>The table.</returns>
     public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows) =>
         TextTable.Of(
             rows,

@@ -11,7 +11,6 @@ internal static class HistoryCommands
 {
     /// <summary>Creates the command that lists the specs that a service had.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command History(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -59,7 +58,6 @@ internal static class HistoryCommands
 
     /// <summary>Creates the command that compares two specs of a service.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Difference(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");

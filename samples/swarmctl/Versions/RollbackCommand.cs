@@ -10,7 +10,6 @@ internal static class RollbackCommand
 {
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
-    /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");

@@ -92,7 +92,6 @@ internal sealed class VolumeCreateFlags
 
     /// <summary>Converts the flags to a spec.</summary>
     /// <param name="run">The run of the command. It replaces the names of secrets by their ids.</param>
-    /// <returns>The spec.</returns>
     /// <exception cref="SwarmException">The driver is missing, or a secret does not exist.</exception>
     public async Task<VolumeSpec> ToSpecAsync(Invocation run)
     {

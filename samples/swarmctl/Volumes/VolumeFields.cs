@@ -9,9 +9,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class VolumeFields
 {
     /// <summary>Gets the fields of a volume.</summary>
-    /// <param name="volume">The volume.</param>
     /// <param name="names">The names of nodes.</param>
-    /// <returns>The fields.</returns>
     public static FieldList Of(Volume volume, Names names)
     {
         VolumeSpec spec = volume.Spec ?? new VolumeSpec();
@@ -45,7 +43,6 @@ internal static class VolumeFields
     }
 
     /// <summary>Gets the status of a volume in one word.</summary>
-    /// <param name="volume">The volume.</param>
     /// <returns>The word.</returns>
     public static string StatusOf(Volume volume)
     {

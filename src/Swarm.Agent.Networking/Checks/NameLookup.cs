@@ -34,7 +34,6 @@ internal sealed class NameLookup
     }
 
     /// <summary>Looks up the addresses of a name: the IPv4 addresses, or the IPv6 addresses if there are no others.</summary>
-    /// <param name="name">The name.</param>
     /// <param name="stop">Ends the call.</param>
     /// <returns>The addresses. Empty if the name has none.</returns>
     /// <exception cref="SocketException">No DNS server responded.</exception>

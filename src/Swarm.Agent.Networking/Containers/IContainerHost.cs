@@ -33,7 +33,6 @@ internal interface IContainerHost
     /// Creates the link for a container, in the namespace of the host. If there is already an endpoint with the same id, only its
     /// <see cref="ContainerEndpoint.Namespace"/> changes.
     /// </summary>
-    /// <param name="endpoint">The endpoint.</param>
     /// <param name="cancellationToken">Ends the wait. The endpoint then still exists.</param>
     /// <returns>Completes when the link exists. The engine can then move it into the container.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the link could not be created. The endpoint then does not exist.</exception>

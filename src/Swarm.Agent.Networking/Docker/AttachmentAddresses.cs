@@ -34,7 +34,6 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     /// <param name="host">The networks of the node.</param>
     /// <param name="used">Gets the ids of the tasks whose containers are connected.</param>
     /// <param name="limit">How long the start of a container waits for its address.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="logger">Receives errors.</param>
     public AttachmentAddresses(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
     {

@@ -45,7 +45,6 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
 
     /// <summary>Handles a request.</summary>
     /// <param name="method">The name of the method, for example <c>NetworkDriver.Join</c>.</param>
-    /// <param name="request">The request.</param>
     /// <param name="tasks">The tasks of this node that have addresses.</param>
     /// <returns>The next step. Null if the method does not exist.</returns>
     public DriverStep? Handle(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>

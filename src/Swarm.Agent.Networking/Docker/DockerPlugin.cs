@@ -16,7 +16,6 @@ namespace Swarm.Agent.Networking;
 /// </summary>
 /// <param name="options">The options of the node.</param>
 /// <param name="logger">Receives errors.</param>
-/// <param name="time">The clock.</param>
 internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IAsyncDisposable
 {
     private readonly Lock _lock = new();

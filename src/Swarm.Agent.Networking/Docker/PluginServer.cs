@@ -14,7 +14,6 @@ namespace Swarm.Agent.Networking;
 
 /// <summary>Handles a request of the engine.</summary>
 /// <param name="method">The name of the method.</param>
-/// <param name="request">The request.</param>
 /// <param name="aborted">Cancelled when the engine closes the connection.</param>
 /// <returns>The response. Null if the method does not exist.</returns>
 internal delegate Task<PluginResponse?> PluginHandler(string method, PluginRequest request, CancellationToken aborted);

@@ -22,7 +22,6 @@ internal sealed class UnusedAttachments(TimeSpan grace)
     /// <summary>Gets the attachments to remove now.</summary>
     /// <param name="tasks">The tasks of this node that have addresses.</param>
     /// <param name="used">The ids of the tasks whose containers are connected.</param>
-    /// <param name="now">The time.</param>
     /// <returns>The ids of the attachment tasks.</returns>
     public IReadOnlyList<string> GetDue(IReadOnlyList<NetworkTask> tasks, IReadOnlySet<string> used, DateTimeOffset now)
     {

@@ -19,7 +19,6 @@ internal static class DockerTables
 
     /// <summary>Creates the entries for the tasks and balancers of this node.</summary>
     /// <param name="member">The name of this node in the gossip protocol. The keys depend on it, so that no other member has them.</param>
-    /// <param name="content">The content.</param>
     public static IReadOnlyList<GossipEntry> ToEntries(string member, LocalContent content)
     {
         var services = content.Services.ToDictionary(static s => s.Id, StringComparer.Ordinal);

@@ -70,7 +70,6 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     }
 
     /// <summary>Creates the exchange, if the options enable it. It uses the network namespace of the calling thread.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="directory">The directory for the name of the node.</param>
     /// <param name="changed">Called after <see cref="GetItems"/> has changed, on any thread. It must return quickly.</param>
     /// <param name="mailboxes">Creates the mailbox. Also provides the clock.</param>

@@ -10,7 +10,6 @@ namespace Swarm.Agent.Networking;
 /// <param name="state">The state of the node.</param>
 /// <param name="worker">Changes the kernel.</param>
 /// <param name="networking">Reads the kernel.</param>
-/// <param name="time">The clock.</param>
 internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, HostNetworking networking, TimeProvider time)
 {
     // A client that waits is invisible until it repeats its first packet. TCP doubles this pause up to 64 s.

@@ -32,7 +32,6 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <param name="support">Changes the kernel. This object disposes <see cref="HostSupport.Networking"/>.</param>
     /// <param name="follower">Reports to the managers which tasks stop.</param>
     /// <param name="loggers">Creates the loggers of the parts for containers.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="logger">Receives changes and errors.</param>
     public MachineNetworks(
         NodeNetworksOptions options,

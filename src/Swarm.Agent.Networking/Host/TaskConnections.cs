@@ -14,7 +14,6 @@ namespace Swarm.Agent.Networking;
 /// <param name="records">The files of the node.</param>
 /// <param name="worker">Changes the kernel.</param>
 /// <param name="containers">Connects containers.</param>
-/// <param name="time">The clock.</param>
 /// <param name="logger">Receives events.</param>
 internal sealed class TaskConnections(
     NodeNetworksOptions options,

@@ -108,9 +108,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     /// <summary>Adds a line that a reader has read. The last chunk of a line ends with a line break, like the lines of other workers.
     /// </summary>
-    /// <param name="subscriptionId">The subscription.</param>
     /// <param name="task">The task that wrote the line.</param>
-    /// <param name="line">The line.</param>
     /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another line.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Line(string subscriptionId, ClusterTask task, in TaskLogLine line, out bool isFull)

@@ -81,7 +81,6 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     /// <summary>Processes one input.</summary>
     /// <param name="input">What happened.</param>
-    /// <param name="now">The time.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<SessionOutput> Step(SessionInput input, DateTimeOffset now)
     {

@@ -26,7 +26,6 @@ internal sealed class StatusReporterMachine(int maxBatch)
     internal bool IsAllReported => _open && _queue.Count == 0 && _inFlight is null;
 
     /// <summary>Sets the latest status of a task.</summary>
-    /// <param name="taskId">The task.</param>
     /// <param name="status">The status. Do not change it afterwards.</param>
     internal void Set(string taskId, ClusterTaskStatus status)
     {

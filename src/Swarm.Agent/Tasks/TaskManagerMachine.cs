@@ -150,7 +150,6 @@ internal sealed class TaskManagerMachine
 
     /// <summary>No executor accepts the task. The task ends with an error.</summary>
     /// <param name="reason">The error text, in one line.</param>
-    /// <param name="now">The time.</param>
     internal void Reject(string reason, DateTimeOffset now)
     {
         if (!_status.State.IsTerminal())
@@ -269,7 +268,6 @@ internal sealed class TaskManagerMachine
     /// <param name="outcome">The result.</param>
     /// <param name="interrupted">True if it was cancelled because of <see cref="ShouldCancel"/>.</param>
     /// <param name="runtimeStatus">The container and ports after the operation.</param>
-    /// <param name="now">The time.</param>
     internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now)
     {
         ApplyRuntimeStatus(runtimeStatus);
@@ -289,7 +287,6 @@ internal sealed class TaskManagerMachine
 
     /// <summary>A <see cref="TaskStepKind.Release"/> step ended.</summary>
     /// <param name="succeeded">True if the task has no connections to networks.</param>
-    /// <param name="now">The time.</param>
     internal void ReleaseEnded(bool succeeded, DateTimeOffset now)
     {
         bool isReleased = ++_releaseAttempts >= MaxRemoveAttempts || succeeded;
@@ -309,7 +306,6 @@ internal sealed class TaskManagerMachine
 
     /// <summary>The removal ended.</summary>
     /// <param name="succeeded">True if everything was removed.</param>
-    /// <param name="now">The time.</param>
     /// <param name="isUnreachable">True if the executor does not respond. The removal is then repeated until the node shuts down.</param>
     internal void RemoveEnded(bool succeeded, DateTimeOffset now, bool isUnreachable = false)
     {

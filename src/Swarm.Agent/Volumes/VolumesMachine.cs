@@ -63,7 +63,6 @@ internal sealed class VolumesMachine
 
     /// <summary>Gets the calls that must start now.</summary>
     /// <param name="isUsed">Whether a task still uses a volume. Then the volume is not released yet.</param>
-    /// <param name="now">The current time.</param>
     internal IReadOnlyList<VolumeStep> Next(Func<string, bool> isUsed, DateTimeOffset now)
     {
         var steps = new List<VolumeStep>();
@@ -87,7 +86,6 @@ internal sealed class VolumesMachine
     /// <summary>Processes the end of a call.</summary>
     /// <param name="step">The call.</param>
     /// <param name="error">The error. Empty after success.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>True if the managers wait for the report that the volume is released.</returns>
     internal bool Ended(VolumeStep step, string error, DateTimeOffset now)
     {
@@ -159,6 +157,5 @@ internal sealed class VolumesMachine
 }
 
 /// <summary>A call to the plugin of a cluster volume.</summary>
-/// <param name="Volume">The volume.</param>
 /// <param name="IsRemoved">True to release the volume, false to make it available.</param>
 internal sealed record VolumeStep(VolumeAssignment Volume, bool IsRemoved);

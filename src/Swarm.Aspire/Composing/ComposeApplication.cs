@@ -44,7 +44,6 @@ internal sealed class ComposeApplication
 
     /// <summary>Writes an application.</summary>
     /// <param name="environment">The environment of the cluster.</param>
-    /// <param name="model">The application.</param>
     /// <param name="execution">The context for the callbacks of the application.</param>
     /// <param name="cancellationToken">Cancels the callbacks of the application.</param>
     /// <returns>The file.</returns>

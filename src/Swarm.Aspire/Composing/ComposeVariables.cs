@@ -117,7 +117,6 @@ internal sealed record ComposeVariable(string Name, string Description, bool IsS
     public IResource? Image { get; init; }
 
     /// <summary>Encodes a text as a part of a URL.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="times">How many times. More than once if the URL is itself a part of another URL.</param>
     /// <returns>The encoded text.</returns>
     public static string Encode(string text, int times)

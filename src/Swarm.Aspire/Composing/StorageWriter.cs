@@ -23,7 +23,6 @@ internal sealed class StorageWriter
     public IList<string> Warnings { get; } = [];
 
     /// <summary>Writes the mounts of a resource.</summary>
-    /// <param name="resource">The resource.</param>
     /// <param name="service">Its service in the Compose file. It changes.</param>
     /// <returns>True if the containers write to a volume or a directory. Then two of them must not run at the same time.</returns>
     public bool Write(IResource resource, JsonObject service)

@@ -28,7 +28,6 @@ internal sealed class ValueWriter(
     public SortedSet<string> Warnings { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Writes a text, so that neither Compose nor the nodes replace a part of it.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="isTemplate">True for environment variables.</param>
     /// <returns>The text for the file.</returns>
     public static string Escape(string text, bool isTemplate = false)

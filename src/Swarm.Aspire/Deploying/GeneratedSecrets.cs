@@ -14,7 +14,6 @@ namespace Swarm.Aspire.Deploying;
 internal static class GeneratedSecrets
 {
     /// <summary>Finds the secrets that must not change, because the cluster has them already.</summary>
-    /// <param name="application">The application.</param>
     /// <param name="configuration">The settings of the program.</param>
     /// <param name="existing">The secrets that the cluster has. Their names start with <paramref name="prefix"/>.</param>
     /// <param name="prefix">The name of the stack with an underscore.</param>

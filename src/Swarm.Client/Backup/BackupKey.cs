@@ -42,7 +42,6 @@ public sealed class BackupKey
 
     /// <summary>Reads a key from a file.</summary>
     /// <param name="path">The path of the file. The file contains only the text of the key.</param>
-    /// <returns>The key.</returns>
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: its content is too short or too long.
     /// </exception>

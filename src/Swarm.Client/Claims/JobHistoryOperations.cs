@@ -88,7 +88,6 @@ public class JobHistoryOperations
     }
 
     /// <summary>Gets a job with its data, its last attempts and their stack traces. This also works after its end, while the history has it.</summary>
-    /// <param name="queue">The queue.</param>
     /// <param name="id">The id of the job.</param>
     /// <param name="addedMs">Selects one of several jobs that had this id, by <see cref="JobRecord.AddedMs"/>. Default: 0, which means the newest.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -133,7 +132,6 @@ public class JobHistoryOperations
     /// <summary>Gets a schedule with its last ten runs.</summary>
     /// <param name="id">The id of the schedule. It is case-sensitive.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The schedule.</returns>
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual async Task<JobSchedule> GetScheduleAsync(string id, CancellationToken cancellationToken = default) =>
         await ListSchedulesAsync(id, limit: 1, cancellationToken: cancellationToken) is [var first] && first.Id == id
@@ -163,7 +161,6 @@ public class JobHistoryOperations
 
     /// <summary>Lists the hosts that have a lease, with what they run, and whether they are overloaded.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The hosts.</returns>
     public virtual async Task<IReadOnlyList<ListHostsResponse.Types.Host>> ListHostsAsync(CancellationToken cancellationToken = default) =>
         (await ApiCalls.CallAsync(_calls.JobHistory.ListHostsAsync(new(), cancellationToken: cancellationToken), Unimplemented)).Hosts;
 

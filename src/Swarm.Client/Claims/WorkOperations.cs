@@ -71,7 +71,6 @@ public class WorkOperations
     /// <summary>Finds work by its id or its name. Both ignore case.</summary>
     /// <param name="work">An id such as <c>queue/sendmail</c> or <c>lock/</c>, or a name such as <c>sendmail</c> or <c>locks</c>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The work.</returns>
     /// <exception cref="SwarmException">NotFound: the work does not exist. InvalidArgument: several kinds of work have this name.</exception>
     public virtual async Task<WorkSummary> ResolveAsync(string work, CancellationToken cancellationToken = default)
     {

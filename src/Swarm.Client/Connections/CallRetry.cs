@@ -11,7 +11,6 @@ namespace Swarm.Client;
 /// Retries one operation that an election or the stop of a manager has interrupted. If no manager or no leader was reachable from the start,
 /// the operation fails without a retry. Not thread-safe.
 /// </summary>
-/// <param name="time">The clock.</param>
 /// <param name="wasConnected">True if a manager has responded a moment ago. Then a missing connection is an interruption, too.</param>
 internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
 {

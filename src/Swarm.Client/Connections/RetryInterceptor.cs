@@ -9,7 +9,6 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client;
 
 /// <summary>Retries interrupted calls with one response. Writes get an idempotency key, so the cluster applies them once. Thread-safe.</summary>
-/// <param name="time">The clock.</param>
 /// <param name="waitsForRestart">True to wait for a manager that has stopped between two calls of one operation.</param>
 internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) : Interceptor
 {

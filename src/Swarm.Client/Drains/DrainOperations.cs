@@ -32,7 +32,6 @@ public class DrainOperations
     /// <param name="ids">The ids of the nodes.</param>
     /// <param name="deadline">See <see cref="StartAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The plan.</returns>
     /// <exception cref="SwarmException">The deadline is out of range, or a call failed.</exception>
     public virtual async Task<DrainPlan> PlanAsync(
         IReadOnlyCollection<string> ids,

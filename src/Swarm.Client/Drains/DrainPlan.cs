@@ -18,8 +18,6 @@ public sealed record DrainPlan(IReadOnlyList<string> Effects, IReadOnlyList<stri
     /// <param name="nodes">All nodes of the cluster.</param>
     /// <param name="services">All services of the cluster.</param>
     /// <param name="tasks">All tasks of the cluster.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The plan.</returns>
     public static DrainPlan Of(
         IReadOnlyCollection<string> nodeIds,
         TimeSpan? deadline,

@@ -12,10 +12,8 @@ namespace Swarm.Client;
 internal static class EventDescriber
 {
     /// <summary>Describes a change.</summary>
-    /// <param name="change">The change.</param>
     /// <param name="nodes">The names of the nodes by id.</param>
     /// <param name="services">The services by id, for the names of their tasks.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The events. Empty if the object already existed, or if nothing important changed.</returns>
     public static IEnumerable<ClusterEvent> Describe(
         ObjectChange<IStoreObject> change,

@@ -13,7 +13,6 @@ internal static class AttemptExplainer
     /// <summary>Describes the earlier tasks of a slot.</summary>
     /// <param name="slot">The tasks of the slot, oldest first.</param>
     /// <param name="current">The current task. It is left out.</param>
-    /// <param name="nodes">The nodes.</param>
     /// <returns>The attempts, newest first. Equal attempts one after the other are one entry.</returns>
     public static IReadOnlyList<SlotAttempt> Explain(List<ClusterTask> slot, ClusterTask current, NodeExplainer nodes)
     {

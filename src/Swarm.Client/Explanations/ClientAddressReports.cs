@@ -12,7 +12,6 @@ namespace Swarm.Client.Internal;
 public static class ClientAddressReports
 {
     /// <summary>Gets why some or all connections to a published port have a translated address.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="port">One of its published ports.</param>
     /// <param name="nodes">All nodes.</param>
     /// <param name="tasks">The tasks of the service. Other tasks are ignored.</param>

@@ -69,7 +69,6 @@ public sealed class PlacementForecast
     }
 
     /// <summary>Places new tasks of a service. Later calls include them.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="count">The number of new tasks, at most <see cref="MaxTasks"/>.</param>
     /// <returns>The names of the nodes, one for each task that gets a node, and the reason why the other tasks get none.</returns>
     public (IReadOnlyList<string> Nodes, string Reason) Place(Service service, int count)

@@ -44,9 +44,7 @@ public sealed record ServiceProgress(
     internal bool IsGrowing { get; init; }
 
     /// <summary>Computes the progress of a service from its tasks. Pure.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="tasks">All tasks of the service.</param>
-    /// <returns>The progress.</returns>
     public static ServiceProgress Of(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ArgumentNullException.ThrowIfNull(service);

@@ -49,16 +49,13 @@ public sealed record ServiceStory(
     public Api.Ext.ScheduleStatus Schedule { get; init; } = new();
 
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="tasks">
     /// All tasks of the cluster. With only the tasks of the service, the free amounts of the nodes are too large.
     /// </param>
     /// <param name="nodes">All nodes of the cluster.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="services">
     /// All services of the cluster. They explain why a service waits for another one. Default: null, which leaves this out.
     /// </param>
-    /// <returns>The story.</returns>
     public static ServiceStory Of(
         Service service,
         IReadOnlyCollection<ClusterTask> tasks,
@@ -94,9 +91,7 @@ public sealed record ServiceStory(
     /// <param name="service">The service of the task. Null if the task has no service, or if the service was removed.</param>
     /// <param name="tasks">All tasks of the cluster. See <see cref="Of"/>.</param>
     /// <param name="nodes">All nodes of the cluster.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="services">All services of the cluster, or null. See <see cref="Of"/>.</param>
-    /// <returns>The story.</returns>
     internal static SlotStory OfTask(
         ClusterTask task,
         Service? service,

@@ -12,7 +12,6 @@ namespace Swarm.Client;
 /// <param name="service">The service. Null if the tasks have no service.</param>
 /// <param name="nodes">Explains why nodes cannot run a task.</param>
 /// <param name="starts">Explains why other services do not become ready.</param>
-/// <param name="now">The current time.</param>
 internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, StartExplainer starts, DateTimeOffset now)
 {
     /// <summary>Gets whether a slot is part of the service now. Earlier slots of a service that was scaled down are not.</summary>

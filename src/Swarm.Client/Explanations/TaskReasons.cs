@@ -10,7 +10,6 @@ namespace Swarm.Client;
 public static class TaskReasons
 {
     /// <summary>Gets the reason from the status of a task.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>
     /// The error of the task. Without an error: the services for which the task waits, or the unusual status message of a task without a
     /// node. Otherwise an empty string.
@@ -45,7 +44,6 @@ public static class TaskReasons
     /// Gets the error of the previous task in the same slot. If tasks of a slot fail again and again, the newest task has no error yet. This
     /// error then explains why the slot does not run.
     /// </summary>
-    /// <param name="task">The task.</param>
     /// <param name="slot">The tasks of the same slot, in any order. They can include <paramref name="task"/>.</param>
     /// <returns>The error. Empty if the previous task had no error or did other work, because an update replaced it.</returns>
     public static string OfPrevious(ClusterTask task, IEnumerable<ClusterTask> slot)

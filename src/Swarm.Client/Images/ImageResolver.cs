@@ -92,7 +92,6 @@ public sealed class ImageResolver : IDisposable
     /// <param name="image">The image, for example <c>nginx:alpine</c>, also with a digest.</param>
     /// <param name="credentials">The credentials for the registry. Default: none.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
-    /// <returns>The manifest.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="ResolveAsync"/>.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

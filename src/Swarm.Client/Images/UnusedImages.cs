@@ -15,7 +15,6 @@ internal sealed class UnusedImages(IEnumerable<string> needed)
     private IEnumerable<ImageReference> References => Parse(_texts);
 
     /// <summary>Gets whether nothing needs an image.</summary>
-    /// <param name="image">The image.</param>
     /// <param name="all">False to accept only other versions of the needed images.</param>
     public bool Contains(NodeImage image, bool all)
     {

@@ -55,7 +55,6 @@ public class RebalanceOperations
     /// Starts the moves of a plan. Each move first starts the new task, and stops the old task when the new task runs. If a new task fails,
     /// no more moves start.
     /// </summary>
-    /// <param name="plan">The plan.</param>
     /// <param name="maxParallel">
     /// The maximum number of moves in progress at the same time, from 1 to 100. A service never has more than one. Default: 1.
     /// </param>

@@ -31,7 +31,6 @@ public sealed class ServiceHandle
     public Service Service { get; }
 
     /// <summary>Gets the service as a message.</summary>
-    /// <param name="handle">The handle.</param>
     public static implicit operator Service(ServiceHandle handle) => handle.Service;
 
     /// <summary>Waits until exactly the tasks of the current spec run.</summary>

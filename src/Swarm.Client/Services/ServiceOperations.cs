@@ -37,7 +37,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="id">The id of the service.</param>
     /// <param name="insertDefaults">True to replace missing values in the spec with their defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The service.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
     public virtual async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
     {
@@ -48,7 +47,6 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <summary>Gets a handle for an existing service. Use it to wait for the service, and to change or remove it.</summary>
     /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The handle.</returns>
     /// <exception cref="SwarmException">No service matches, or more than one.</exception>
     public virtual async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
         new(this, await ResolveAsync(reference, cancellationToken));

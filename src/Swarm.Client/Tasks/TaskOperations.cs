@@ -35,7 +35,6 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// An id, a name or at least the first 4 characters of an id. The task can be an earlier task of its slot.
     /// </param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The story.</returns>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>
     public virtual async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {

@@ -43,9 +43,7 @@ public sealed class ServiceHistory
     public ScheduleStatus Schedule { get; }
 
     /// <summary>Reads the history from stored objects.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="resources">The resources of the cluster. Only those of this service are used.</param>
-    /// <returns>The history.</returns>
     internal static ServiceHistory Of(Service service, IReadOnlyCollection<Resource> resources)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -74,8 +72,6 @@ public sealed class ServiceHistory
     }
 
     /// <summary>Finds a revision.</summary>
-    /// <param name="number">The number.</param>
-    /// <returns>The revision.</returns>
     /// <exception cref="SwarmException">NotFound: the history does not contain this number.</exception>
     public ServiceRevision Get(ulong number) =>
         Revisions.FirstOrDefault(r => r.Number == number)

@@ -26,7 +26,6 @@ internal sealed class SpecValues
     private readonly Dictionary<string, string> _defaults = new(StringComparer.Ordinal);
 
     /// <summary>Reads a spec.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="names">The names of secrets, configs and volumes by their ids.</param>
     public SpecValues(ServiceSpec spec, IReadOnlyDictionary<string, string> names)
     {

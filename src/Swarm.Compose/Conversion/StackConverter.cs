@@ -40,7 +40,6 @@ internal static class StackConverter
 
     /// <summary>Runs a check, and adds the place to its error.</summary>
     /// <param name="at">The place of the checked value.</param>
-    /// <param name="check">The check.</param>
     /// <exception cref="SwarmException">The check failed.</exception>
     public static void Check(ComposePosition at, Action check)
     {

@@ -21,8 +21,6 @@ internal sealed class StackNames(string stack, ComposeMap file)
 
     /// <summary>Finds a network, volume, secret or config that a service needs.</summary>
     /// <param name="at">The place where the service names it.</param>
-    /// <param name="kind">The kind.</param>
-    /// <param name="key">The key.</param>
     /// <returns>The definition.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The file does not define the object.</exception>
     public ComposeMap Find(ComposePosition at, string kind, string key) =>
@@ -44,8 +42,6 @@ internal sealed class StackNames(string stack, ComposeMap file)
 
     /// <summary>Gets the name of an object that a service needs.</summary>
     /// <param name="at">The place where the service names it.</param>
-    /// <param name="kind">The kind.</param>
-    /// <param name="key">The key.</param>
     /// <returns>The name in the cluster.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The file does not define the object.</exception>
     public string GetName(ComposePosition at, string kind, string key) => GetName(key, Find(at, kind, key));

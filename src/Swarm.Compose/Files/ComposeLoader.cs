@@ -46,7 +46,6 @@ internal sealed class ComposeLoader
 
     /// <summary>Reads a text instead of a file.</summary>
     /// <param name="name">The name for error messages.</param>
-    /// <param name="text">The text.</param>
     /// <returns>The file, with the services of the selected profiles.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The text is not valid.</exception>
     public ComposeMap Load(string name, string text) => Finish(Read(name, text, _scope));

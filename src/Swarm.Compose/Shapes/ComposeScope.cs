@@ -61,7 +61,6 @@ internal sealed class ComposeScope
     public ComposeScope In(string directory) => new(this, directory, _variables);
 
     /// <summary>Creates the surroundings of included files that have variables of their own.</summary>
-    /// <param name="directory">The directory.</param>
     /// <param name="variableFiles">
     /// The files with the variables. The variables of this file have priority, then the last file. Null means the file <c>.env</c> in the
     /// directory, if it exists.

@@ -14,7 +14,6 @@ public static class StackExtensions
     /// Creates and updates the objects of a stack. Objects that have not changed stay as they are. This method does not wait for the tasks:
     /// use <see cref="StackDeployment.WaitAsync"/>.
     /// </summary>
-    /// <param name="client">The client.</param>
     /// <param name="stack">The stack, for example from <see cref="ComposeFile.Load(string, string[])"/>.</param>
     /// <param name="options">The options. Default: all default values.</param>
     /// <param name="cancellationToken">Cancels the deployment. A part of the changes can be done already.</param>
@@ -40,7 +39,6 @@ public static class StackExtensions
     /// <see cref="StackDeployOptions.Prune"/> also does this. But while a service is updated, the objects that it used before stay: the service
     /// could not return to them.
     /// </summary>
-    /// <param name="client">The client.</param>
     /// <param name="stack">The deployed stack.</param>
     /// <param name="progress">Receives each removed object. The method continues when <c>Report</c> returns. Default: none.</param>
     /// <param name="cancellationToken">Cancels the calls. A part of the objects can be removed already.</param>
@@ -80,7 +78,6 @@ public static class StackExtensions
     }
 
     /// <summary>Finds the objects of a stack in the cluster.</summary>
-    /// <param name="client">The client.</param>
     /// <param name="name">The name of the stack.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The objects. Use <see cref="StackPlan.Create"/> to compare them with a file.</returns>
@@ -102,7 +99,6 @@ public static class StackExtensions
     }
 
     /// <summary>Lists the stacks that have services.</summary>
-    /// <param name="client">The client.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The stacks, ordered by name.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
@@ -126,7 +122,6 @@ public static class StackExtensions
     }
 
     /// <summary>Removes all objects of a stack: services, secrets, configs and networks. Volumes on the nodes stay.</summary>
-    /// <param name="client">The client.</param>
     /// <param name="name">The name of the stack.</param>
     /// <param name="wait">The timeout to wait until all tasks have ended. Default: null, which means that the method does not wait.</param>
     /// <param name="progress">Receives each change. The method continues when <c>Report</c> returns. Default: none.</param>

@@ -49,7 +49,6 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 
     /// <summary>Gets a value that has a format.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="key">The key.</param>
     /// <param name="parse">Parses the text.</param>
     /// <param name="otherwise">The result if there is no value.</param>
     /// <returns>The value.</returns>
@@ -77,7 +76,6 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 
     /// <summary>Creates a copy with another value.</summary>
     /// <param name="key">The key. The copy has it at the same place, or at the end if it is new.</param>
-    /// <param name="value">The value.</param>
     /// <returns>The copy.</returns>
     public ComposeMap With(string key, ComposeNode value)
     {
@@ -92,7 +90,6 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     public ComposeMap Without(params string[] keys) => With([.. entries.Where(e => !keys.Contains(e.Key))]);
 
     /// <summary>Creates a copy with a value below other mappings, if there is no value yet.</summary>
-    /// <param name="value">The value.</param>
     /// <param name="path">The keys that lead to the value. Missing mappings are created.</param>
     /// <returns>The copy.</returns>
     public ComposeMap WithDefault(ComposeNode value, params ReadOnlySpan<string> path)

@@ -32,7 +32,6 @@ public static class BatchJobRuns
     public const int MaxHistory = 1_000;
 
     /// <summary>Gets whether a service is a batch job: its tasks run until they complete.</summary>
-    /// <param name="service">The service.</param>
     /// <returns>True for replicated batch jobs and global batch jobs.</returns>
     public static bool IsBatchJob(this Service service)
     {
@@ -47,7 +46,6 @@ public static class BatchJobRuns
         spec?.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob;
 
     /// <summary>Gets the number of the current run of a batch job.</summary>
-    /// <param name="service">The service.</param>
     /// <returns>The number, from 0.</returns>
     public static ulong GetRun(this Service service)
     {
@@ -65,7 +63,6 @@ public static class BatchJobRuns
     }
 
     /// <summary>Gets whether a task has the slot 0 of a replicated batch job. The tasks of global services also have the slot 0.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -102,14 +99,12 @@ public static class BatchJobRuns
 
     /// <summary>Creates the status of a batch job that has not started a run.</summary>
     /// <param name="run">The number of its next run. It is only larger than 0 if the previous run is complete.</param>
-    /// <returns>The status.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new ObjectVersion { Index = run } };
 
     /// <summary>Starts the next run of a batch job.</summary>
     /// <param name="service">The batch job.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The new status of the batch job. The caller must write it.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

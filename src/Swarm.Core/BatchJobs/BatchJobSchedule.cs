@@ -187,7 +187,6 @@ public static class BatchJobSchedule
 
     /// <summary>Reads a schedule from labels.</summary>
     /// <param name="annotations">The annotations of the batch job.</param>
-    /// <param name="schedule">The schedule.</param>
     /// <param name="error">Why the labels are not valid.</param>
     /// <param name="zone">The time zone to use instead of the one in the labels.</param>
     /// <remarks>Only for other Swarm packages.</remarks>

@@ -21,7 +21,6 @@ public static class ScheduleRecords
     public const string Kind = "swarm.ext.v1.schedule";
 
     /// <summary>Describes an entry of the history in words.</summary>
-    /// <param name="entry">The entry.</param>
     /// <returns>A text without the last full stop. Example: "2027-01-10 03:30 UTC: ran (run 4)".</returns>
     public static string Describe(PlannedRun entry)
     {

@@ -66,7 +66,6 @@ public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropp
 
     /// <summary>Reads the batches for one request or response, with their present ages.</summary>
     /// <param name="index">The first one. The read begins later if it was dropped.</param>
-    /// <param name="now">The time.</param>
     /// <param name="batches">Receives them.</param>
     /// <param name="exceptSender">The process whose batches are left out.</param>
     /// <returns>The index after them.</returns>

@@ -18,7 +18,6 @@ public static class LabelReader
     private static readonly string[] _protocols = ["http", "https", "h2c"];
 
     /// <summary>Reads the labels of a service.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="published">How to publish the service. Null if it has no labels for gateways, or if a label is not valid.</param>
     /// <param name="problem">The label that is not valid, and what to do. Null if there is none.</param>
     /// <returns>True if the service must be published.</returns>

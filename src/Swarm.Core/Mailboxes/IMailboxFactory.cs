@@ -42,13 +42,11 @@ public interface IMailboxFactory
 
     /// <summary>Runs code of the application, which can block. By default, it gets a new mailbox, so that a simulation can follow it.</summary>
     /// <param name="name">A name for logs and traces.</param>
-    /// <param name="code">The code.</param>
     /// <returns>Completes when the code has ended. It has its exception.</returns>
     Task RunApplicationCodeAsync(string name, Func<Task> code) => Create(name).RunAsync(code);
 
     /// <summary>Runs code of the application that blocks for a long time. It does not use a thread of the pool before its first wait.</summary>
     /// <param name="name">The name of the work, for diagnostics.</param>
-    /// <param name="code">The code.</param>
     /// <returns>Completes when the code has ended. It has its exception.</returns>
     Task RunBlockingCodeAsync(string name, Func<Task> code) => RunApplicationCodeAsync(name, code);
 }

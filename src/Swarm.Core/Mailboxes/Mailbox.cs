@@ -40,7 +40,6 @@ public abstract class Mailbox : SynchronizationContext
     public void Post(Func<Task> work) => Post(() => Observe(work()));
 
     /// <summary>Observes a task for which nobody waits. If it fails or is cancelled, its exception is thrown in this mailbox. Thread-safe.</summary>
-    /// <param name="task">The task.</param>
     public void Observe(Task task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -62,7 +61,6 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Runs work in this mailbox and returns its result.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="work">The work.</param>
     /// <returns>The result, or the exception that the work threw.</returns>
     public Task<T> InvokeAsync<T>(Func<T> work)
     {
@@ -82,7 +80,6 @@ public abstract class Mailbox : SynchronizationContext
     }
 
     /// <summary>Runs asynchronous work in this mailbox. After each await, the work continues in the mailbox.</summary>
-    /// <param name="work">The work.</param>
     /// <returns>A task that completes with the work, or with the exception that the work threw.</returns>
     public Task RunAsync(Func<Task> work) =>
         RunAsync(async () =>
@@ -95,7 +92,6 @@ public abstract class Mailbox : SynchronizationContext
     /// Runs asynchronous work in this mailbox and returns its result. After each await, the work continues in the mailbox.
     /// </summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="work">The work.</param>
     /// <returns>The result, or the exception that the work threw.</returns>
     public Task<T> RunAsync<T>(Func<Task<T>> work)
     {

@@ -3,7 +3,6 @@ namespace Swarm.Core;
 
 /// <summary>An exception that the work in a mailbox has not handled.</summary>
 /// <param name="mailboxName">The name of the mailbox.</param>
-/// <param name="exception">The exception.</param>
 public sealed class MailboxExceptionEventArgs(string mailboxName, Exception exception) : EventArgs
 {
     /// <summary>Gets the name of the mailbox.</summary>

@@ -19,7 +19,6 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 
     /// <summary>Creates an empty mailbox.</summary>
     /// <param name="name">The name for logs and traces.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="onUnhandled">Receives each exception that a work item has not handled. The mailbox then runs its next item.</param>
     public ThreadPoolMailbox(string name, TimeProvider time, Action<MailboxExceptionEventArgs> onUnhandled)
     {

@@ -38,7 +38,6 @@ public static class AddressPoolRules
         subnet.BaseAddress.Equals(IPAddress.Any) || subnet.BaseAddress.Equals(IPAddress.IPv6Any);
 
     /// <summary>Gets whether the machines can route all addresses of a range.</summary>
-    /// <param name="range">The range.</param>
     /// <returns>False if the range contains loopback, link-local, multicast or reserved addresses.</returns>
     internal static bool IsRoutable(IPNetwork range) => Array.TrueForAll(_unusable, r => !IpRanges.Overlap(r, range));
 

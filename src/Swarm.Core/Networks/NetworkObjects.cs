@@ -47,7 +47,6 @@ public static class NetworkObjects
     public const string DirectReturnOption = "dsr";
 
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
-    /// <param name="network">The network.</param>
     /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
     public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
@@ -62,7 +61,6 @@ public static class NetworkObjects
         && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
 
     /// <summary>Gets the address ranges that were allocated.</summary>
-    /// <param name="network">The network.</param>
     /// <returns>The ranges, in the order of the object. Empty if the network is not allocated.</returns>
     public static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
     {
@@ -76,7 +74,6 @@ public static class NetworkObjects
     }
 
     /// <summary>Gets a driver option. An option of the user has priority over an allocated option.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="name">The name of the option.</param>
     /// <returns>The value. Null if the network does not have the option.</returns>
     public static string? GetOption(this Network network, string name)
@@ -95,7 +92,6 @@ public static class NetworkObjects
     }
 
     /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The address without the prefix length. Null if the text contains no address.</returns>
     public static IPAddress? ParseAddress(string text)
     {

@@ -37,14 +37,12 @@ public sealed record PublishOptions
     public bool KeepsAddress { get; init; } = true;
 
     /// <summary>Gets the name of the label for a port. All publications of the same target port share their options.</summary>
-    /// <param name="port">The port.</param>
     /// <returns>The name.</returns>
     internal static string LabelOf(PortConfig port) =>
         string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port.TargetPort}-{port.Protocol.ToString().ToLowerInvariant()}");
 
     /// <summary>Gets the options of a port.</summary>
     /// <param name="service">The annotations of the service, or null.</param>
-    /// <param name="port">The port.</param>
     /// <returns>The options. The defaults if the label is missing or invalid.</returns>
     public static PublishOptions Get(Annotations? service, PortConfig port) =>
         service is not null && service.Labels.TryGetValue(LabelOf(port), out string? text)

@@ -42,7 +42,6 @@ public static class DataPath
     public static uint GetPort(Cluster? cluster) => cluster is { VXLANUDPPort: > 0 } ? cluster.VXLANUDPPort : DefaultPort;
 
     /// <summary>Gets the address of a node for traffic between tasks.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
     public static string GetAddress(Node node) => ReportedAddress.Select(node, AddressLabel);
 }

@@ -22,14 +22,12 @@ public static class NetworkDrivers
     public const string ProblemLabel = "swarm.ext.v1.networks-problem";
 
     /// <summary>Gets whether a node lists a network driver.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="driver">The name of the driver, for example <see cref="NetworkObjects.Overlay"/>.</param>
     /// <returns>False also for a node that has not described itself yet.</returns>
     public static bool HasNetworkDriver(this Node node, string driver) =>
         node.Description?.Engine is { } engine && engine.HasNetworkDriver(driver);
 
     /// <summary>Gets whether an engine description lists a network driver.</summary>
-    /// <param name="engine">The description.</param>
     /// <param name="driver">The name of the driver, for example <see cref="NetworkObjects.Overlay"/>.</param>
     /// <returns>True if the driver is in the list.</returns>
     public static bool HasNetworkDriver(this EngineDescription engine, string driver)

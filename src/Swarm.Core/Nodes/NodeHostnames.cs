@@ -23,12 +23,10 @@ public static class NodeHostnames
     internal const string ConfirmedLabel = "swarm.ext.v1.hostname";
 
     /// <summary>Gets the host name that placement constraints use.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
     public static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
 
     /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
     public static string GetHostnameProblem(this Node node) =>
         GetOwner(node) is { Length: > 0 } owner

@@ -15,7 +15,6 @@ public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
 
     /// <summary>Parses a constraint. Does not check whether a node has an attribute with this key.</summary>
     /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>
-    /// <param name="constraint">The constraint.</param>
     /// <param name="error">The error, in one line.</param>
     /// <returns>False if the text is not a constraint.</returns>
     public static bool TryParse(

@@ -48,12 +48,10 @@ public static class PlacementLabels
     }
 
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
     public static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
     /// <summary>Gets the priority of the service of a task.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
     public static int GetPriority(ClusterTask task) =>
         LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;

@@ -39,7 +39,6 @@ public static class RebalanceLabels
     public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
 
     /// <summary>Gets the id of the running task that a task replaces.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The id. Empty for an ordinary task.</returns>
     public static string GetReplaced(ClusterTask task) =>
         task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";

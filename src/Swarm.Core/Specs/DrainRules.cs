@@ -11,7 +11,6 @@ public static class DrainRules
 {
     /// <summary>Gets how a running task leaves its node.</summary>
     /// <param name="service">The current spec of the service. Null if the task has no service.</param>
-    /// <param name="task">The task.</param>
     /// <param name="node">The node of the task.</param>
     public static DrainOrder GetOrder(ServiceSpec? service, ClusterTask task, Node node)
     {

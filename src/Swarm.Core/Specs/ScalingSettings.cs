@@ -79,7 +79,6 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     }
 
     /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="isOverlay">Gets whether a network of the spec is an overlay network. Null if the networks are not known.</param>
     /// <exception cref="SwarmException">InvalidArgument: the message says what to change.</exception>
     public static void Validate(ServiceSpec spec, Func<string, bool>? isOverlay = null)

@@ -20,7 +20,6 @@ public static class StopDelay
     public const string Label = "swarm.ext.v1.stop-delay";
 
     /// <summary>Gets the delay of a task.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
     public static TimeSpan Get(ClusterTask task) =>
         Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;

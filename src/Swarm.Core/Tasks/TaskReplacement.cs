@@ -19,7 +19,6 @@ public static class TaskReplacement
     public static bool IsBeingReplaced(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
 
     /// <summary>Adds or removes the label.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="isReplaced">True to add the label.</param>
     /// <returns>A copy of the task. <paramref name="task"/> does not change.</returns>
     public static ClusterTask WithReplacement(this ClusterTask task, bool isReplaced)

@@ -25,7 +25,6 @@ public static class TraceLabel
     internal static readonly TimeSpan Validity = TimeSpan.FromMinutes(15);
 
     /// <summary>Sets the label in the labels of a service, or removes an earlier trace.</summary>
-    /// <param name="labels">The labels.</param>
     /// <param name="activity">The activity of the API call. Null if nobody collects traces.</param>
     /// <param name="now">The time of the call.</param>
     public static void Set(IDictionary<string, string> labels, Activity? activity, DateTimeOffset now)

@@ -24,7 +24,6 @@ public abstract partial class GoTemplate
     protected object? Dot { get; private set; }
 
     /// <summary>Expands a text.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="data">The first value of <see cref="Dot"/>.</param>
     /// <param name="describe">
     /// If set, the result is only an outline: blocks are left out, and this function gives the text for each other expression.
@@ -105,7 +104,6 @@ public abstract partial class GoTemplate
     protected abstract object? Invoke(string name, IReadOnlyList<object?> arguments);
 
     /// <summary>Converts a value to the text in the result.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>The text.</returns>
     protected abstract string Print(object? value);
 
@@ -116,7 +114,6 @@ public abstract partial class GoTemplate
 
     /// <summary>Gets the elements for {{range}}. By default, loops are rejected, because a short template could run very long.</summary>
     /// <param name="value">The list or map.</param>
-    /// <returns>The elements.</returns>
     protected virtual IEnumerable<object?> ElementsOf(object? value) => throw new FormatException("the function 'range' is not supported");
 
     /// <summary>Converts other spellings of an action to the spelling of Go. By default, there are none.</summary>

@@ -17,7 +17,6 @@ public sealed class PayloadTemplate
     private readonly TaskTemplate _template;
 
     /// <summary>Creates a template context for a task.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
     /// <param name="node">The host name and platform of the node. Null if unknown.</param>
     /// <param name="getSecret">Gets a secret of the task by id.</param>
@@ -60,7 +59,6 @@ public sealed class PayloadTemplate
     /// it supports {{secret "target"}} and {{config "target"}} of the same task. So the specification contains no secret data. As in shells, line
     /// breaks at the end of the data are removed.
     /// </summary>
-    /// <param name="task">The task.</param>
     /// <param name="node">The host name and platform of the node. Null if unknown.</param>
     /// <param name="getSecret">Gets a secret of the task by id.</param>
     /// <param name="getConfig">Gets a config of the task by id.</param>
@@ -81,7 +79,6 @@ public sealed class PayloadTemplate
         };
 
     /// <summary>Checks a secret or config for which no task exists yet.</summary>
-    /// <param name="data">The data.</param>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
     internal static void Validate(ByteString data) =>
         new PayloadTemplate(null, null, static _ => ByteString.Empty, static _ => ByteString.Empty, static _ => "").Expand(data);

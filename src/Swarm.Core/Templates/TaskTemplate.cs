@@ -44,7 +44,6 @@ public sealed class TaskTemplate : GoTemplate
     public Func<string, string> Encode { get; init; } = static value => value;
 
     /// <summary>Expands a text.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The text with the values of the task.</returns>
     /// <exception cref="FormatException">The template is invalid or not supported. The message contains the expression and its
     /// position.</exception>

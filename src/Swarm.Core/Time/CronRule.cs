@@ -49,7 +49,6 @@ public sealed class CronRule
     /// <summary>Creates a rule with the default overlap and deadline.</summary>
     /// <param name="expression">The minute, hour, day of the month, month and day of the week, or a macro such as <c>@daily</c>.</param>
     /// <param name="timeZoneName">The name of the time zone, such as <c>Europe/Vienna</c> or <c>UTC</c>.</param>
-    /// <param name="rule">The rule.</param>
     /// <param name="error">Why the expression or the time zone is not valid.</param>
     /// <param name="zone">The time zone to use instead of the one with this name.</param>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -81,7 +80,6 @@ public sealed class CronRule
     /// <param name="expression">The cron expression or the interval.</param>
     /// <param name="timeZoneName">The name of the time zone.</param>
     /// <param name="start">The time from which an interval counts.</param>
-    /// <param name="rule">The rule.</param>
     /// <param name="error">Why the expression or the time zone is not valid.</param>
     /// <param name="zone">The time zone to use instead of the one with this name.</param>
     /// <remarks>Only for other Swarm packages.</remarks>

@@ -62,7 +62,6 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the next version of a secret or config. Its number is higher than the numbers of all existing versions.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
-    /// <returns>The next version.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static DataVersion GetNext<T>(IEnumerable<T> versions)
@@ -97,7 +96,6 @@ public readonly record struct DataVersion(string Name, int Number)
 
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
     /// <param name="name">The name of the first version.</param>
-    /// <returns>The prefix.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetNamePrefix(string name) => name + Separator;

@@ -52,7 +52,6 @@ public static class ServiceRevisions
     }
 
     /// <summary>Gets the complete history of a service.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="stored">The revisions in its resources, in any order.</param>
     /// <returns>The revisions, ordered by number. One of them has the current spec: see <see cref="FindCurrent"/>.</returns>
     public static IReadOnlyList<ServiceRevision> Complete(Service service, IEnumerable<ServiceRevision> stored)

@@ -43,7 +43,6 @@ public static class DataLocationRecords
     }
 
     /// <summary>Finds the location of a volume that a task only reads: that of the services that write to it.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="source">The name of the volume in the spec.</param>
     /// <param name="services">All services.</param>
     /// <param name="find">Finds a resource by its id.</param>

@@ -42,7 +42,6 @@ public static class TaskVolumes
         };
 
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
     public static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {

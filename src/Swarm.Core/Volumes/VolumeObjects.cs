@@ -38,7 +38,6 @@ public static class VolumeObjects
     }
 
     /// <summary>Gets how far a volume is available on a node.</summary>
-    /// <param name="volume">The volume.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <returns>The status. Null if the node does not use the volume.</returns>
     public static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)

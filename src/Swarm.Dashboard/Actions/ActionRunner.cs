@@ -15,7 +15,6 @@ namespace Swarm.Dashboard.Actions;
 /// <summary>Creates previews of actions, and executes actions. Thread-safe.</summary>
 /// <param name="client">Calls the managers.</param>
 /// <param name="images">Reads the digests of images.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ActionRunner(SwarmClient client, ImageResolver images, TimeProvider time)
 {
     private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
@@ -155,7 +154,6 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 }
 
 /// <summary>An action with its preview. Immutable.</summary>
-/// <param name="Preview">The preview.</param>
 /// <param name="Request">The request for the managers. It contains the version of the object in the preview.</param>
 /// <param name="Result">The text after the managers have accepted the request.</param>
 internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, string Result);
@@ -170,7 +168,6 @@ internal sealed record ClusterSnapshot(
 {
     /// <summary>Reads the state.</summary>
     /// <param name="client">Calls the managers.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
     public static async Task<ClusterSnapshot> ReadAsync(SwarmClient client, DateTimeOffset now, CancellationToken cancellationToken) =>

@@ -240,7 +240,6 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
 }
 
 /// <summary>An action of work with its preview. Immutable.</summary>
-/// <param name="Preview">The preview.</param>
 /// <param name="ExecuteAsync">Makes the change.</param>
 /// <param name="Result">The text after the change.</param>
 internal sealed record WorkPlan(ActionPreview Preview, Func<CancellationToken, Task> ExecuteAsync, string Result);

@@ -61,7 +61,6 @@ internal sealed record QueueRow(string Id, PeriodRow Total, DateTimeOffset? Olde
 internal sealed record PartitionRow(string Id, long Waiting);
 
 /// <summary>One page of a list.</summary>
-/// <param name="Rows">The rows.</param>
 /// <param name="Next">The value of <c>page</c> for the next rows. Null if there are none.</param>
 internal sealed record ListPage<T>(IReadOnlyList<T> Rows, string? Next);
 
@@ -122,7 +121,6 @@ internal sealed record RunRow(string Key, string Outcome)
 }
 
 /// <summary>All that is known about a job.</summary>
-/// <param name="Job">The job.</param>
 /// <param name="IsStored">True if the queue still has it. Otherwise only the history has it.</param>
 /// <param name="Runs">Its last attempts, the newest first.</param>
 /// <param name="Data">Its data. Null if it is not known, or the viewer may not read it.</param>
@@ -156,7 +154,6 @@ internal sealed record JobData(string Arguments, IReadOnlyDictionary<string, str
 internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Cancelled, bool IsClosed);
 
 /// <summary>A schedule of jobs.</summary>
-/// <param name="Id">The id.</param>
 /// <param name="Work">The id of its queue.</param>
 /// <param name="Expression">The cron expression or the interval.</param>
 /// <param name="TimeZone">The time zone of the expression.</param>

@@ -18,7 +18,6 @@ internal sealed record ClusterState(
 );
 
 /// <summary>A node.</summary>
-/// <param name="Id">The id.</param>
 /// <param name="Name">The name. It is not always unique.</param>
 /// <param name="Role">The current role: <c>manager</c> or <c>worker</c>.</param>
 /// <param name="State">The state: <c>ready</c>, <c>down</c>, <c>disconnected</c> or <c>unknown</c>.</param>
@@ -63,7 +62,6 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
 }
 
 /// <summary>A service with its progress.</summary>
-/// <param name="Id">The id.</param>
 /// <param name="Name">The name. It is unique.</param>
 /// <param name="Mode">The mode: <c>replicated</c>, <c>global</c>, <c>replicated-job</c> or <c>global-job</c>.</param>
 /// <param name="Work">The image of the containers, the program of the processes, or the kind of other tasks.</param>
@@ -122,7 +120,6 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
 /// <summary>
 /// A current task: it runs, will run, is stopping, or ended without a replacement. The story of a slot contains the earlier tasks.
 /// </summary>
-/// <param name="Id">The id.</param>
 /// <param name="State">
 /// The state: <c>new</c>, <c>pending</c>, <c>assigned</c>, <c>accepted</c>, <c>preparing</c>, <c>ready</c>, <c>starting</c>,
 /// <c>running</c>, <c>complete</c>, <c>shutdown</c>, <c>failed</c>, <c>rejected</c> or <c>orphaned</c>.

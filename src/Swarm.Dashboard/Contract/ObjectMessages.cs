@@ -11,7 +11,6 @@ internal sealed record ClusterObjects(
 
 /// <summary>A network, a secret, a config or a volume. It never contains the data of a secret or config.</summary>
 /// <param name="Id">The id. A local volume has no id in the cluster, so it has its driver and its name here.</param>
-/// <param name="Name">The name.</param>
 /// <param name="Services">The ids of the services whose current settings use the object.</param>
 internal sealed record ObjectRow(string Id, string Name, IReadOnlyList<string> Services)
 {

@@ -180,7 +180,6 @@ internal sealed class ClusterReader(SwarmClient client)
         ];
 
     /// <summary>Reads the automatic scaling of services. A service that has never scaled by itself has no row.</summary>
-    /// <param name="services">The services.</param>
     /// <param name="decisions">The maximum number of decisions of each service.</param>
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)

@@ -16,7 +16,6 @@ internal static class SettingChanges
         [.. SpecDifference.Between(before, after).Select(static c => new SettingChange(c.Path, c.Before, c.After))];
 
     /// <summary>Gets all settings of a service that are not empty. Passwords for registries are never included.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="showsValues">True to show the values of environment variables.</param>
     public static IReadOnlyList<Setting> Read(ServiceSpec spec, bool showsValues)
     {

@@ -13,7 +13,6 @@ namespace Swarm.Dashboard.Live;
 
 /// <summary>Sends the live stream to all pages. It follows the cluster only while at least one page is connected. Thread-safe.</summary>
 /// <param name="client">Calls the managers.</param>
-/// <param name="time">The clock.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger logger)
 {
@@ -113,7 +112,6 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
 /// </summary>
 /// <param name="client">Calls the managers.</param>
 /// <param name="state">Receives the changes.</param>
-/// <param name="time">The clock.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
     : ClusterFollower(client.AcceptEarlierState(), time, RetryDelay, RetryDelay)

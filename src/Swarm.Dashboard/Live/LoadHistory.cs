@@ -26,7 +26,6 @@ internal sealed class LoadHistory
 
     /// <summary>Measures the cluster once in each interval. The nodes measure only for these few seconds.</summary>
     /// <param name="getClient">Gets the client. It can fail while the program starts.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="stop">Ends the work.</param>
     /// <returns>Completes after <paramref name="stop"/>. Never fails.</returns>
     public async Task RunAsync(Func<SwarmClient> getClient, TimeProvider time, CancellationToken stop)

@@ -10,7 +10,6 @@ namespace Swarm.Dashboard.Login;
 /// Checks the sessions of people who signed in with a client file. Such a session ends when its client is revoked or expires. Thread-safe.
 /// </summary>
 /// <param name="client">Calls the managers.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ClientSessions(SwarmClient client, TimeProvider time)
 {
     /// <summary>The claim with the id of the client. Sessions of links from the manager's own machine do not have it.</summary>

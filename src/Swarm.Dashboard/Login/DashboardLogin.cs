@@ -17,7 +17,6 @@ using Claim = System.Security.Claims.Claim;
 namespace Swarm.Dashboard.Login;
 
 /// <summary>Signs people in who open a link. Thread-safe.</summary>
-/// <param name="links">The links.</param>
 /// <param name="logger">Receives each use of a link.</param>
 internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<DashboardLogin> logger)
 {

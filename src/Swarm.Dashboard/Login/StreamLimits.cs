@@ -10,7 +10,6 @@ namespace Swarm.Dashboard.Http;
 /// <summary>Limits the number and the length of streams. Thread-safe.</summary>
 /// <param name="options">The limits.</param>
 /// <param name="sessions">Ends the streams of revoked clients.</param>
-/// <param name="time">The clock.</param>
 internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions sessions, TimeProvider time)
 {
     private int _open;

@@ -57,17 +57,14 @@ public sealed class SwarmDashboardLinks
 
     /// <summary>Creates a link.</summary>
     /// <param name="isReadOnly">True if the person may only read.</param>
-    /// <returns>The link.</returns>
     public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
 
     /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
     /// <remarks>Serve it from a manager feature with <see cref="Roles"/>, and without forwarding to the leader.</remarks>
-    /// <returns>The service.</returns>
     public ServerServiceDefinition CreateService() => Api.Ext.DashboardLinks.BindService(new DashboardLinkService(this));
 
     /// <summary>Creates a link.</summary>
     /// <param name="permissions">The permissions of the person.</param>
-    /// <returns>The link.</returns>
     internal DashboardLink Create(LinkPermissions permissions)
     {
         string code = RandomNumberGenerator.GetHexString(CodeLength, lowercase: true);

@@ -17,7 +17,6 @@ namespace Swarm.Dashboard.Logs;
 /// <param name="client">Calls the managers.</param>
 /// <param name="selector">Selects the tasks.</param>
 /// <param name="tail">The number of earlier lines of each task.</param>
-/// <param name="time">The clock.</param>
 internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail, TimeProvider time)
 {
     /// <summary>The maximum number of lines in one event.</summary>

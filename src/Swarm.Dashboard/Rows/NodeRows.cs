@@ -13,7 +13,6 @@ internal static class NodeRows
     private const double NanoCpus = 1_000_000_000;
 
     /// <summary>Creates a row.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="manager">Its state as a manager. Null if it does not take part in the group of the managers.</param>
     /// <param name="isCutOff">True if the manager that reports the state reaches no other manager. The fault can be its own network.</param>
     public static NodeRow Create(Node node, ManagerStatus? manager, bool isCutOff = false)

@@ -15,7 +15,6 @@ namespace Swarm.EngineApi.Clusters;
 internal static class ClusterMapping
 {
     /// <summary>Converts a cluster.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <param name="hasTokens">True to add the join tokens.</param>
     public static DockerSwarm ToDocker(Cluster cluster, bool hasTokens)
     {

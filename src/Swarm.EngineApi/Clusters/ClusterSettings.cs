@@ -18,7 +18,6 @@ internal static class ClusterSettings
     private const string DefaultAddress = "0.0.0.0:2377";
 
     /// <summary>Converts a request to create a cluster.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<ClusterEntryOptions> Read(DockerInitRequest request, string ownAddress)
@@ -38,7 +37,6 @@ internal static class ClusterSettings
     }
 
     /// <summary>Converts a request to join a cluster.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<ClusterEntryOptions> Read(DockerJoinRequest request, string ownAddress) =>

@@ -18,7 +18,6 @@ namespace Swarm.EngineApi.Events;
 internal readonly record struct EngineEvent(long Time, ReadOnlyMemory<byte> Json);
 
 /// <summary>Reads the events of the node's Docker Engine for one client.</summary>
-/// <param name="engine">The engine.</param>
 /// <param name="version">The version of the API that the client uses.</param>
 /// <param name="filters">The filters of the client as JSON. The engine also evaluates them.</param>
 /// <param name="time">The clock for new attempts.</param>

@@ -23,7 +23,6 @@ internal static class EventMapping
     private const long NanosecondsPerSecond = 1_000_000_000;
 
     /// <summary>Describes a change of an object whose kind is in <see cref="Kinds"/>.</summary>
-    /// <param name="change">The change.</param>
     /// <param name="now">The current time in nanoseconds. Removed objects have no other time.</param>
     public static DockerEvent Describe(StoreChange change, long now)
     {

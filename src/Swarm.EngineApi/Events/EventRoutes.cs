@@ -34,7 +34,6 @@ internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, Time
 /// <param name="http">The request of the client.</param>
 /// <param name="cluster">The events of the cluster.</param>
 /// <param name="engine">The events of the engine.</param>
-/// <param name="time">The clock.</param>
 internal sealed class EventStream(HttpContext http, EventSubscription cluster, EngineEventReader engine, TimeProvider time)
 {
     /// <summary>Sends the events. Completes at the end of the requested time.</summary>

@@ -7,8 +7,6 @@ namespace Swarm.EngineApi.Http;
 internal static class GoText
 {
     /// <summary>Parses a boolean: 1, t, T, true, True, TRUE, and the same for false.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="value">The value.</param>
     /// <param name="error">The text that Go adds to an error. Empty if the text is valid.</param>
     /// <returns>True if the text is valid.</returns>
     public static bool TryParseBool(string text, out bool value, out string error)
@@ -20,8 +18,6 @@ internal static class GoText
     }
 
     /// <summary>Parses a number that is not negative.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="value">The value.</param>
     /// <param name="error">The text that Go adds to an error. Empty if the text is valid.</param>
     /// <returns>True if the text is valid.</returns>
     public static bool TryParseUnsigned(string text, out ulong value, out string error)

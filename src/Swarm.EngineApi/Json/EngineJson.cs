@@ -52,7 +52,6 @@ internal static class EngineJson
 
     /// <summary>Writes a message and a line end.</summary>
     /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
-    /// <param name="message">The message.</param>
     /// <param name="escapesHtml">True to also escape the special characters of HTML, as Docker does in the events stream only.</param>
     public static ReadOnlyMemory<byte> Write<T>(T message, bool escapesHtml = false)
     {

@@ -7,7 +7,6 @@ using System.Net.Sockets;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>An IP address and the length of its prefix, as a client sent them. The address can have bits after the prefix.</summary>
-/// <param name="Address">The address.</param>
 /// <param name="Length">The number of bits in the prefix.</param>
 internal readonly record struct AddressBlock(IPAddress Address, int Length)
 {

@@ -15,7 +15,6 @@ internal static class SpecDefaults
 
     /// <summary>Inserts the defaults.</summary>
     /// <param name="spec">The converted spec. This method changes it.</param>
-    /// <param name="stored">The stored spec.</param>
     public static void Insert(DockerServiceSpec spec, ServiceSpec stored)
     {
         DockerTaskSpec task = spec.TaskTemplate;

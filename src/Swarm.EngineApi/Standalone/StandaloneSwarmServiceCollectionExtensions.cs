@@ -16,7 +16,6 @@ public static class StandaloneSwarmServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="configure">Sets the options. At least one engine is required.</param>
-    /// <returns>The services.</returns>
     public static IServiceCollection AddStandaloneSwarm(this IServiceCollection services, Action<StandaloneSwarmOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(services);

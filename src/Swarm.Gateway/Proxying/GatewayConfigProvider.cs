@@ -45,7 +45,6 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
 
     /// <summary>Creates the provider.</summary>
     /// <param name="endpoints">Finds services and their endpoints.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="logger">Receives problems with labels.</param>
     public GatewayConfigProvider(ISwarmEndpoints endpoints, TimeProvider time, ILogger<GatewayConfigProvider> logger)
     {

@@ -44,7 +44,6 @@ internal sealed class RouteTable<T>
 
     /// <summary>Finds the route for a request.</summary>
     /// <param name="host">The host name, without a port.</param>
-    /// <param name="path">The path.</param>
     /// <returns>The route. Null if no service is published there.</returns>
     public T? Find(string host, PathString path)
     {

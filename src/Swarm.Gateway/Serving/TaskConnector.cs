@@ -9,7 +9,6 @@ namespace Swarm.Gateway.Serving;
 /// Connects to a task. A balancer selects another task for each connection, also one that it cannot reach. So there, further attempts start
 /// while the first one waits, and the first connection is used, as in RFC 8305. Thread-safe.
 /// </summary>
-/// <param name="time">The clock.</param>
 /// <param name="open">Makes one attempt.</param>
 internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, CancellationToken, Task<Stream>> open)
 {

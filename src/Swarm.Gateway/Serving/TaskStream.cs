@@ -6,7 +6,6 @@ namespace Swarm.Gateway.Serving;
 /// response only after it has sent the complete request. So this stream discards the rest of the request, and the client gets the response.
 /// </summary>
 /// <param name="inner">The connection.</param>
-/// <param name="time">The clock.</param>
 internal sealed class TaskStream(Stream inner, TimeProvider time) : Stream
 {
     // A request without an end must notice a task that has died.

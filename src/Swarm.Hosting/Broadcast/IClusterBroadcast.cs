@@ -14,7 +14,6 @@ public interface IClusterBroadcast
     /// <summary>Gets a topic whose messages travel as JSON, with the same rules as the arguments of jobs.</summary>
     /// <typeparam name="TMessage">The type of its messages.</typeparam>
     /// <param name="name">The name of the topic.</param>
-    /// <returns>The topic.</returns>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
     [RequiresDynamicCode(MessageJson.NeedsReflection)]
@@ -24,13 +23,11 @@ public interface IClusterBroadcast
     /// <typeparam name="TMessage">The type of its messages.</typeparam>
     /// <param name="name">The name of the topic.</param>
     /// <param name="json">Converts the messages.</param>
-    /// <returns>The topic.</returns>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     IBroadcastTopic<TMessage> GetTopic<TMessage>(string name, JsonTypeInfo<TMessage> json);
 
     /// <summary>Gets a topic whose messages are bytes. Publishing copies them.</summary>
     /// <param name="name">The name of the topic.</param>
-    /// <returns>The topic.</returns>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     IBroadcastTopic<ReadOnlyMemory<byte>> GetBinaryTopic(string name);
 }

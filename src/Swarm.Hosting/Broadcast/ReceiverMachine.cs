@@ -89,9 +89,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
                 Hostname = pair.Value.Hostname == pair.Key ? "" : pair.Value.Hostname,
             });
 
-    /// <param name="batch">The batch.</param>
     /// <param name="relay">The id of the relay whose log has it. Null for a local or forwarded batch.</param>
-    /// <param name="now">The time.</param>
     public void Receive(BroadcastBatch batch, string? relay, TimeSpan now)
     {
         Sender sender = GetSender(batch.Sender, now);
@@ -146,7 +144,6 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
     /// <param name="relay">Its id.</param>
     /// <param name="isResumed">True if it continues the log of an earlier call. Then it knows who has come and gone meanwhile.</param>
-    /// <param name="now">The time.</param>
     public void OnRelayOpened(string relay, bool isResumed, TimeSpan now)
     {
         _onlyNewRelaysSince ??= _hasLostAllRelays ? now : null;

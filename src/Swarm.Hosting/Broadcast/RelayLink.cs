@@ -8,7 +8,6 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>The calls of this host to the relay of one manager, one after the other. Belongs to the mailbox of its runner.</summary>
-/// <param name="runner">The runner.</param>
 /// <param name="address">The address of the manager. Empty for the one in this process.</param>
 internal sealed class RelayLink(BroadcastRunner runner, string address)
 {

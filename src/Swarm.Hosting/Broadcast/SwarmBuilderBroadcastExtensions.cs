@@ -9,8 +9,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderBroadcastExtensions
 {
     /// <summary>Adds <see cref="IClusterBroadcast"/>. The host then has one more connection to each manager. Further calls do nothing.</summary>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddBroadcast(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -20,7 +18,6 @@ public static class SwarmBuilderBroadcastExtensions
 
     /// <summary>Does the same as <see cref="AddBroadcast"/>, for libraries. It can come before or after <c>AddSwarmNode</c>.</summary>
     /// <param name="services">The services of the application.</param>
-    /// <returns>The services.</returns>
     public static IServiceCollection AddSwarmBroadcast(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -60,7 +60,6 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
 
     /// <summary>Adds a command of a caller.</summary>
-    /// <param name="command">The command.</param>
     /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
     public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
     {
@@ -75,7 +74,6 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     }
 
     /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
-    /// <param name="command">The command.</param>
     /// <param name="response">Receives the result.</param>
     /// <param name="isUrgent">False for the success of a job for which nothing waits, as far as this host knows.</param>
     public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true) =>

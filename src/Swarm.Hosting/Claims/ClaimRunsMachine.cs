@@ -131,7 +131,6 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     }
 
     /// <summary>Stops all work, except for long jobs.</summary>
-    /// <param name="now">The current time.</param>
     /// <param name="longEnd">The time until which the long claims of this lease last.</param>
     public void OnLeaseLost(DateTimeOffset now, DateTimeOffset longEnd)
     {

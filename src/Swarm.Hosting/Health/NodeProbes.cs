@@ -7,7 +7,6 @@ using Swarm.Manager.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>Decides whether the platform must restart this host, and whether the host is ready. Each result is a problem, or empty. Thread-safe.</summary>
-/// <param name="node">The node.</param>
 /// <param name="lifetime">Knows whether the host has started, or stops.</param>
 internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifetime)
 {

@@ -14,11 +14,9 @@ public static class SwarmHealthChecksBuilderExtensions
     /// node is not healthy, the response of <c>MapHealthChecks</c> has the reason in a second line. To prevent this, pass your own
     /// <see cref="HealthCheckOptions"/> to <c>MapHealthChecks</c>.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the health check.</param>
     /// <param name="failureStatus">The status for a node that is not ready. Default: unhealthy.</param>
     /// <param name="tags">The tags with which endpoints select health checks. For readiness, use <c>MapSwarmProbes</c> instead of a tag.</param>
-    /// <returns>The builder.</returns>
     public static IHealthChecksBuilder AddSwarmNode(
         this IHealthChecksBuilder builder,
         string name = "swarm",

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Swarm.Hosting;
 
 /// <summary>Checks whether the node is ready to run tasks and to accept requests. Thread-safe.</summary>
-/// <param name="node">The node.</param>
 /// <remarks>
 /// Healthy: the agent has a session with a manager, and the certificate is valid. On a manager, the manager part is running and the cluster
 /// has a leader.

@@ -6,7 +6,6 @@ namespace Swarm.Hosting;
 public interface IJobHandler<in TJob>
 {
     /// <summary>Runs one attempt. A job can run more than once, so this method must be idempotent.</summary>
-    /// <param name="job">The job.</param>
     /// <param name="attempt">The id of the job and the fencing token. Also receives the result.</param>
     /// <param name="cancellationToken">Cancelled after a timeout, a cancellation, the loss of the lease, or the stop of the host.</param>
     /// <returns>A task. If it completes, the job has succeeded, also after a cancellation. Throw an exception if the work is not done.</returns>

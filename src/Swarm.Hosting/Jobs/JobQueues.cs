@@ -19,13 +19,11 @@ public class JobQueues
 
     /// <summary>Gets the queue of a type of jobs.</summary>
     /// <typeparam name="TJob">The type that was passed to <c>AddJobQueue</c>.</typeparam>
-    /// <returns>The queue.</returns>
     /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
     public virtual JobQueue GetQueue<TJob>() => new(_client.Catalog.GetQueue<TJob>(), _client);
 
     /// <summary>Gets a queue by its name. The queue of a schedule has the name of the schedule.</summary>
     /// <param name="name">The name. Case is ignored.</param>
-    /// <returns>The queue.</returns>
     /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
     public virtual JobQueue GetQueue(string name) =>
         new(
@@ -51,7 +49,6 @@ public class JobQueues
 
     /// <summary>Stores a job and waits for it, but can give up before its end.</summary>
     /// <typeparam name="TJob">The type that selects the queue.</typeparam>
-    /// <param name="job">The job.</param>
     /// <param name="options">The id, the delay, the partition and more. Null: none of them.</param>
     /// <param name="until">Says when to give up.</param>
     /// <param name="cancellationToken">Ends the wait. The job still runs.</param>

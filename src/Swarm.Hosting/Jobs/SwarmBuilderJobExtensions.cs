@@ -17,9 +17,7 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Adds a queue with the name of its type. Its jobs run in parallel on all hosts, each at least once. <see cref="IJobClient"/> adds jobs.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
     [RequiresDynamicCode(MessageJson.NeedsReflection)]
@@ -32,10 +30,8 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Adds a queue with a name of its own. Use it before you rename the type, otherwise the waiting jobs have no handler.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
     [RequiresDynamicCode(MessageJson.NeedsReflection)]
@@ -49,10 +45,8 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Adds a queue with the name of its type, and your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="json">Converts the jobs, for example a property of your <c>JsonSerializerContext</c>.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
@@ -64,11 +58,9 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Adds a queue with a name of its own, and your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="json">Converts the jobs, for example a property of your <c>JsonSerializerContext</c>.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
@@ -86,10 +78,8 @@ public static class SwarmBuilderJobExtensions
 
     /// <summary>Adds a queue without its handler. This host only enqueues, also before any host has the handler.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the queue, as on the hosts that run it. Default: the name of the type.</param>
     /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
     [RequiresDynamicCode(MessageJson.NeedsReflection)]
@@ -101,11 +91,9 @@ public static class SwarmBuilderJobExtensions
 
     /// <summary>Adds a queue without its handler, and with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="json">Converts the jobs.</param>
     /// <param name="name">The name of the queue, as on the hosts that run it. Default: the name of the type.</param>
     /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
@@ -121,7 +109,6 @@ public static class SwarmBuilderJobExtensions
 
     /// <summary>Adds a schedule, and a queue with the same name. Each planned time adds an <see cref="EmptyJob"/> to this queue.</summary>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the schedule and of its queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="cron">
     /// The planned times: minute, hour, day, month and day of the week, such as <c>30 3 * * *</c>. A sixth field comes first, and is the second.
@@ -129,7 +116,6 @@ public static class SwarmBuilderJobExtensions
     /// </param>
     /// <param name="options">The time zone, and what happens to missed times and overlaps. Default: UTC, run once, and skip.</param>
     /// <param name="configureQueue">Sets the options of the queue, such as the retries and the timeout. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>
     /// Neither the start of a host nor a new schedule adds a job. It stops if no host has this code. <see cref="JobSchedules"/> triggers and
     /// pauses it, and sets other schedules at run time.
@@ -162,10 +148,8 @@ public static class SwarmBuilderJobExtensions
     /// </summary>
     /// <typeparam name="TJob">The type of the failed jobs. For a schedule of <see cref="AddSchedule"/>, it is <see cref="EmptyJob"/>.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="queue">The name of their queue, with at most 56 characters. Default: the only queue with this type.</param>
     /// <param name="configure">Sets the options of the queue of failures. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="InvalidOperationException">The application has not added exactly one such queue before this call.</exception>
     public static ISwarmBuilder AddJobFailureHandler<
         TJob,
@@ -194,8 +178,6 @@ public static class SwarmBuilderJobExtensions
 
     /// <summary>Adds code that runs around each enqueue and each attempt of all queues of this host. The first one is the outermost.</summary>
     /// <typeparam name="TMiddleware">The middleware. Its constructor can request scoped services.</typeparam>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddJobMiddleware<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMiddleware
     >(this ISwarmBuilder builder)

@@ -12,13 +12,11 @@ public interface IKeySet<TWork>
     where TWork : class
 {
     /// <summary>Adds a key, unless it exists. Does not wait until it runs.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     Task AddAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a key and its checkpoint. Does not wait until its owner has stopped.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     Task RemoveAsync(string key, CancellationToken cancellationToken = default);
@@ -35,12 +33,10 @@ public interface IKeySet<TWork>
     Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Finds the owner of a key in a local copy, without a call. The copy can be old, so the receiver must check that it has the key.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The owner. Null if the key does not exist or has no owner now, or if this host has lost its lease.</returns>
     KeyOwner? FindOwner(string key);
 
     /// <summary>Gets the object that runs a key on this host. It can get its stop request at any time after this call.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The object. Null if the key does not run here, is still starting, or has got its stop request.</returns>
     TWork? FindLocal(string key);
 
@@ -48,7 +44,6 @@ public interface IKeySet<TWork>
     /// Creates an address at which an <see cref="HttpClient"/> reaches the web server of the present owner of a key. The client must come from
     /// <c>IHttpClientFactory</c>, and the application must call <c>AddSwarmEndpoints</c> of the package Swarm.ServiceDiscovery.
     /// </summary>
-    /// <param name="key">The key.</param>
     /// <param name="pathAndQuery">The path on this web server. Escape the values in it, as in any URI.</param>
     /// <returns>The address. It stays valid when the key moves.</returns>
     Uri GetUri(string key, string pathAndQuery = "/");

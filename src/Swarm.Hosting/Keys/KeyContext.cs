@@ -8,8 +8,6 @@ namespace Swarm.Hosting;
 /// The key that this host owns. A class that was added with <c>AddKeyedWork</c> can request it in its constructor. Thread-safe.
 /// </summary>
 /// <remarks>A unit test can create this object. It then keeps its checkpoint in memory.</remarks>
-/// <param name="key">The key.</param>
-/// <param name="fencingToken">The fencing token.</param>
 /// <param name="checkpoint">The last checkpoint.</param>
 public sealed class KeyContext(string key, long fencingToken = 1, string checkpoint = "")
 {

@@ -18,10 +18,8 @@ public static class SwarmBuilderKeyExtensions
     /// the hosts. <see cref="IKeySet{TWork}"/> adds and removes keys. The constructor of the service can request a <see cref="KeyContext"/>.
     /// </summary>
     /// <typeparam name="T">A <see cref="BackgroundService"/>, or another hosted service. Each start of a key gets a new object and scope.</typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the work: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>If the work of a key throws an exception, it starts again with exponential backoff. If it returns, only its next owner runs it again.</remarks>
     /// <exception cref="ArgumentException">The name is not valid, or other keyed work has this name or type.</exception>
     public static ISwarmBuilder AddKeyedWork<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(

@@ -10,7 +10,6 @@ namespace Swarm.Hosting;
 /// time cannot overwrite the data of its successor. The page <c>docs/guides/leader-only.md</c> shows the SQL.
 /// </remarks>
 /// <param name="name">The name of the work.</param>
-/// <param name="fencingToken">The fencing token.</param>
 public sealed class LeaderContext(string name, long fencingToken = 1)
 {
     /// <summary>Gets the name of the work.</summary>

@@ -17,12 +17,10 @@ public static class SwarmBuilderLeaderOnlyExtensions
     /// <typeparam name="T">
     /// A <see cref="BackgroundService"/>, or another hosted service. Do not add the same type with <c>AddHostedService</c>.
     /// </typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">
     /// The name of the work, 1 to 256 characters. All nodes must use the same name. Default: the full name of the type. Set a name before
     /// you rename the type, because during the deployment the old and the new type could run at the same time.
     /// </param>
-    /// <returns>The builder.</returns>
     /// <remarks>
     /// <para>If the node fails or loses its connection to the managers, another node starts the work after about 6 seconds. If the host
     /// stops normally, another host starts the work as soon as it has ended.</para>

@@ -10,7 +10,6 @@ public interface IClusterLocks
     /// <summary>Waits until this caller holds a lock.</summary>
     /// <param name="name">The name of the lock: a case-sensitive text of 1 to 256 characters, without control characters.</param>
     /// <param name="cancellationToken">Ends the wait, and leaves no lock behind.</param>
-    /// <returns>The lock.</returns>
     /// <exception cref="ArgumentException">An argument is out of its range.</exception>
     /// <exception cref="Core.SwarmException">Unavailable: no leader has responded for 10 s. ResourceExhausted: 100,000 callers hold or want locks.</exception>
     Task<IClusterLock> AcquireAsync(string name, CancellationToken cancellationToken = default);

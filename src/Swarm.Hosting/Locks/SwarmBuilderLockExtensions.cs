@@ -10,8 +10,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderLockExtensions
 {
     /// <summary>Adds <see cref="IClusterLocks"/>. Further calls do nothing.</summary>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddLocks(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

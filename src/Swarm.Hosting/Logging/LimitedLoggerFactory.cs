@@ -11,7 +11,6 @@ namespace Swarm.Hosting;
 /// but belongs to another cluster. Also removes control characters from each line. Thread-safe.
 /// </summary>
 /// <param name="inner">Creates the loggers of the application.</param>
-/// <param name="time">The clock.</param>
 internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider time) : ILoggerFactory
 {
     private readonly LineLimit _lines = new(time);

@@ -16,24 +16,18 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="addresses">Addresses as HOST:PORT.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder UseManagers(this ISwarmBuilder builder, params string[] addresses) =>
         builder.UseManagerDiscovery(_ => new StaticManagerDiscovery(addresses));
 
     /// <summary>Finds the managers with a DNS name.</summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The DNS name.</param>
     /// <param name="port">The port on which the managers listen.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder UseManagersFromDns(this ISwarmBuilder builder, string name, int port) =>
         builder.UseManagerDiscovery(_ => new DnsManagerDiscovery(name, port));
 
     /// <summary>Finds the managers with your own discovery. The last call replaces earlier calls.</summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="create">Creates the discovery.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -51,8 +45,6 @@ public static class SwarmBuilderExtensions
     /// controller must be unique among all controllers, also those of the library. Otherwise the host does not start.
     /// </remarks>
     /// <typeparam name="T">The type of the controller. Its constructor can have singletons of the application as parameters.</typeparam>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -82,8 +74,6 @@ public static class SwarmBuilderExtensions
     /// instance for each leadership term, and disposes it at the end of the term. Add it on all nodes that can become managers.
     /// </summary>
     /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the application as parameters.</typeparam>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     [Experimental("SWARM001")]
     public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
@@ -151,8 +141,6 @@ public static class SwarmBuilderExtensions
     /// <typeparam name="T">
     /// The type of the plugin. Its constructor can have singletons of the application as parameters, but not the node or its client.
     /// </typeparam>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -171,9 +159,7 @@ public static class SwarmBuilderExtensions
     /// <typeparam name="T">
     /// The type of the driver. Its constructor can have singletons of the application as parameters, but not the node or its client.
     /// </typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the driver.</param>
-    /// <returns>The builder.</returns>
     [Experimental("SWARM001")]
     public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
@@ -193,10 +179,8 @@ public static class SwarmBuilderExtensions
     /// Adds a storage plugin for cluster volumes. The plugin is a program on this machine that uses the Container Storage Interface (CSI). It
     /// does not have to run when the node starts. Add it on all nodes that can become managers, and on all nodes whose tasks use its volumes.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name. Volumes select their plugin by this name.</param>
     /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
-    /// <returns>The builder.</returns>
     public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -27,7 +27,6 @@ public static class SwarmBuilderServiceExtensions
     /// <typeparam name="T">
     /// A <see cref="BackgroundService"/>, or another hosted service. Do not add the same type with <c>AddHostedService</c>.
     /// </typeparam>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the service: letters, digits, '-' and '_', at most 63 characters.</param>
     /// <param name="replicas">The number of copies. Default: 1.</param>
     /// <param name="version">The version of the declaration, as for <see cref="DeclareService"/>. Default: the version of the
@@ -36,7 +35,6 @@ public static class SwarmBuilderServiceExtensions
     /// Changes the service, for example its restart policy: <c>service => service.NeverRestart()</c>. You can use the names of
     /// secrets and configs instead of their ids.
     /// </param>
-    /// <returns>The builder.</returns>
     /// <remarks>
     /// <para>The task ends when <c>ExecuteAsync</c> ends. If it throws an exception, the task fails with this reason. By default, the
     /// cluster starts a new task after 5 seconds in both cases.</para>
@@ -70,13 +68,11 @@ public static class SwarmBuilderServiceExtensions
     /// Declares a service. When the node starts as a manager, or becomes a manager later, it creates the service. If the service already
     /// exists with a lower version, the node updates it to this spec. So a deployment of the program is also an update of the service.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="spec">The spec of the service. It is copied.</param>
     /// <param name="version">
     /// The version of the declaration, for example <c>1.4.0</c> or <c>2.0.0-beta.1</c>. The highest version wins. Default: the version of
     /// the program, which is the informational version of its entry assembly.
     /// </param>
-    /// <returns>The builder.</returns>
     /// <remarks>
     /// <para>If the version did not change, the service keeps the changes of operators, for example the number of replicas. If the spec
     /// changed without a new version, the manager logs a warning. But with the version 1.0.0, and in the environment Development, the program
@@ -108,7 +104,6 @@ public static class SwarmBuilderServiceExtensions
     /// Lets a service of this application scale by itself, on a value of the program. The value is the total of the service, for example the
     /// length of a queue that all copies share. The number of replicas of <see cref="AddReplicated"/> is the minimum, and can be 0.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name from an earlier call of <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
     /// <param name="total">
     /// Reads the value. Each host calls it every 5 seconds, also without a copy of the work. The highest value of all hosts counts. If no host
@@ -117,7 +112,6 @@ public static class SwarmBuilderServiceExtensions
     /// </param>
     /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
     /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
     /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
     /// <exception cref="SwarmException">
@@ -139,12 +133,10 @@ public static class SwarmBuilderServiceExtensions
     /// Lets a service of this application scale by itself, on a value that the program reads with its services, for example from a database.
     /// <see cref="ScaleOn(ISwarmBuilder, string, Func{double}, double, int?)"/> has the rules.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name from an earlier call of <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
     /// <param name="total">Reads the value. It gets a new scope of the host's services, and has 4 seconds.</param>
     /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
     /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
     /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
     /// <exception cref="SwarmException">

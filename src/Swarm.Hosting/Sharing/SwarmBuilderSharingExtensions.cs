@@ -20,8 +20,6 @@ public static class SwarmBuilderSharingExtensions
     /// cluster can read and add these keys. Without <c>SetApplicationName</c>, the name of the application replaces its content root as
     /// discriminator.
     /// </summary>
-    /// <param name="builder">The builder.</param>
-    /// <returns>The builder.</returns>
     /// <remarks>The start waits up to 10 seconds for the keys. Until they are loaded, the health check of the node is unhealthy.</remarks>
     public static ISwarmBuilder AddSharedDataProtection(this ISwarmBuilder builder)
     {
@@ -51,10 +49,8 @@ public static class SwarmBuilderSharingExtensions
     /// Adds the latest version of a config of the cluster to the configuration, and reloads it after each change. The config contains JSON,
     /// and needs the label <see cref="SharedConfigs.Label"/>. A missing config has no values. After invalid JSON, the last values stay.
     /// </summary>
-    /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the config.</param>
     /// <param name="configuration">The configuration of the application. The config overrides the sources that it has now.</param>
-    /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     /// <remarks>
     /// The values arrive during the start, which waits up to 10 seconds. Until then, the health check of the node is unhealthy.

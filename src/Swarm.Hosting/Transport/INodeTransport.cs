@@ -24,7 +24,6 @@ public interface INodeTransport : IRpcTransport
     /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. By default, an ordinary connector.</summary>
     /// <param name="trust">The servers to trust, and the credentials of this node.</param>
     /// <param name="mailboxes">Creates the vital mailboxes in which the connections run.</param>
-    /// <returns>The connector.</returns>
     IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) => CreateConnector(trust);
 
     /// <summary>Selects a free port for a server. Called if <see cref="NodeAddressOptions.Listen"/> has port 0.</summary>

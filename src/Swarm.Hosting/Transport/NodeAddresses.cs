@@ -157,7 +157,6 @@ internal static class NodeAddresses
     }
 
     /// <summary>Throws if an address does not have the form HOST:PORT.</summary>
-    /// <param name="address">The address.</param>
     /// <param name="place">The source of the address, for the error message.</param>
     public static void RequireHostAndPort(string address, string place)
     {

@@ -37,7 +37,6 @@ internal static class BackupContent
     }
 
     /// <summary>Returns the objects in chunks.</summary>
-    /// <param name="state">The state.</param>
     /// <param name="kinds">The backup rules of the features.</param>
     /// <param name="maxBytes">The approximate maximum size of a chunk in bytes.</param>
     public static IEnumerable<StoreSnapshot> GetChunks(IStoreReader state, ReservedKinds kinds, int maxBytes)

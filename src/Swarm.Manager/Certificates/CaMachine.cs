@@ -85,7 +85,6 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
     }
 
     /// <summary>Processes the result of a signature request.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="certificate">The certificate. Null if the request failed.</param>
     /// <param name="error">The reason of the failure. Empty after success.</param>
     public void OnSigned(CaOutput.Sign request, ByteString? certificate, string error)

@@ -85,8 +85,6 @@ internal static class CertificateWrites
     }
 
     /// <summary>Stores a member's request for a new certificate. The certificate will have the node's current role.</summary>
-    /// <param name="transaction">The transaction.</param>
-    /// <param name="nodeId">The node.</param>
     /// <param name="request">The certificate request in PEM.</param>
     /// <param name="digest">The digest of the certificate that the node uses for this request. Empty if it is unknown.</param>
     /// <exception cref="SwarmException">The node is not a member of the cluster.</exception>

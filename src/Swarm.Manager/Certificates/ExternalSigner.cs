@@ -46,7 +46,6 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
     }
 
     /// <summary>Checks whether one of several authorities is reachable and trusted.</summary>
-    /// <param name="addresses">The addresses.</param>
     /// <param name="rootPem">The root certificate to which the certificates of the servers must belong.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     /// <returns>The reason why no authority can be used. Null if one of them can.</returns>
@@ -70,10 +69,8 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
     }
 
     /// <summary>Signs a certificate of a cluster. Tries all its authorities.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <param name="crossCertificates">The certificates that must follow the new certificate, in PEM.</param>
     /// <param name="request">The content of the certificate.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <returns>The certificate with its cross certificates, in PEM.</returns>
     /// <exception cref="SwarmException">

@@ -78,7 +78,6 @@ internal static class KnownCertificates
         role == SwarmRoleNames.Worker || (role == SwarmRoleNames.Manager && node.Role == NodeRole.Manager);
 
     /// <summary>Stores which certificate a node uses, before the node gets a new certificate.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="digest">
     /// The digest of the certificate with which the node called. Empty if it is unknown. Then it is probably the last issued certificate.
     /// </param>

@@ -21,7 +21,6 @@ public static class ManagerCertificate
     /// <param name="external">Connects to external certificate authorities. Null if this is not possible.</param>
     /// <param name="state">The cluster state from the log of the manager.</param>
     /// <param name="expired">The last credentials of the manager.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="cancellationToken">Cancels calls to external authorities.</param>
     /// <returns>The new credentials. The caller must save them.</returns>
     /// <exception cref="SwarmException">

@@ -196,7 +196,6 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Ends a claim. Keys and locks are removed, failed jobs stay, and other jobs stay for their retention.</summary>
-    /// <param name="claim">The claim.</param>
     /// <param name="state">Its last state.</param>
     /// <param name="details">As for <see cref="EndRun"/>.</param>
     public void End(Claim claim, State state, JobRun? details = null)

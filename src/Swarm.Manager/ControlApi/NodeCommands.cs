@@ -13,8 +13,6 @@ namespace Swarm.Manager;
 internal static class NodeCommands
 {
     /// <summary>Rejects a change of role that would leave no manager, or that this cluster does not support.</summary>
-    /// <param name="state">The store.</param>
-    /// <param name="stored">The node.</param>
     /// <param name="desired">The new role.</param>
     /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
     public static void CheckRole(IStoreReader state, Node stored, NodeRole desired, IReadOnlyList<ManagerMember> members)
@@ -64,8 +62,6 @@ internal static class NodeCommands
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="node">The node.</param>
     /// <param name="force">True to also remove a node that is READY.</param>
     /// <param name="issuer">Reads the node's certificate.</param>
     /// <param name="members">The managers and their status. Empty if the status is unknown.</param>

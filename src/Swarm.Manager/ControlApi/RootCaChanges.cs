@@ -14,7 +14,6 @@ namespace Swarm.Manager;
 /// </summary>
 /// <param name="issuer">Creates and checks certificates.</param>
 /// <param name="external">Signs with external authorities.</param>
-/// <param name="time">The clock.</param>
 internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner external, TimeProvider time)
 {
     // A root that expires soon would need the next change immediately.

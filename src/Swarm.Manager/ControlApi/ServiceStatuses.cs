@@ -12,7 +12,6 @@ namespace Swarm.Manager;
 internal static class ServiceStatuses
 {
     /// <summary>Counts the tasks of a service.</summary>
-    /// <param name="state">The store.</param>
     /// <param name="serviceId">The id of the service. If the service does not exist, all counts are 0.</param>
     public static ServiceStatus CountTasks(IStoreReader state, string serviceId)
     {

@@ -91,9 +91,7 @@ internal sealed partial class DispatcherMachine
 
     /// <summary>Processes a report of a follower, and responds to it.</summary>
     /// <param name="stream">The number of the link.</param>
-    /// <param name="report">The report.</param>
     /// <param name="index">The version of the committed state.</param>
-    /// <param name="now">The current time.</param>
     public void OnReport(long stream, ServedNodeChanges report, ulong index, DateTimeOffset now)
     {
         if (_liveness is { } liveness)
@@ -127,9 +125,7 @@ internal sealed partial class DispatcherMachine
     }
 
     /// <summary>Processes the response of the leader to a report.</summary>
-    /// <param name="response">The response.</param>
     /// <param name="index">The version of this manager's committed state.</param>
-    /// <param name="now">The current time.</param>
     public void OnLinkResponse(ServedNodeChangesResponse response, ulong index, DateTimeOffset now)
     {
         Disconnect(response.MovedNodeIds, now);

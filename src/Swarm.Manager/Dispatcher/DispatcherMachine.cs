@@ -77,7 +77,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     }
 
     /// <summary>Sets the managers that nodes can connect to, and sends them to all nodes.</summary>
-    /// <param name="managers">The managers.</param>
     /// <param name="isFromLeader">True if this manager has made the list as the leader. The weights then show who is reachable.</param>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
@@ -167,7 +166,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <summary>Processes the result of a write.</summary>
     /// <param name="write">The number of the write.</param>
     /// <param name="error">The error. Null after success.</param>
-    /// <param name="now">The current time.</param>
     public void OnPosted(long write, SwarmException? error, DateTimeOffset now)
     {
         _liveness?.OnPosted(write, error, _view, now);
@@ -179,7 +177,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="request">The number of the request.</param>
     /// <param name="data">The data of the secret. Empty after an error.</param>
     /// <param name="error">The error. Null after success.</param>
-    /// <param name="now">The current time.</param>
     public void OnSecret(long request, ByteString data, string? error, DateTimeOffset now)
     {
         if (_secrets.OnResponse(request, data, error, _view, now) is { } task)
@@ -202,7 +199,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="sessionId">The session to continue. Empty for a new session.</param>
     /// <param name="description">The description of the node, or null.</param>
     /// <param name="addr">The address of the caller.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="mayBeBehind">True if the first message must wait for <see cref="OnDrained"/>, because the state can be outdated.</param>
     public void OpenSession(
         long stream,
@@ -260,7 +256,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="stream">The number of the stream.</param>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="sessionId">The session of the node.</param>
-    /// <param name="now">The current time.</param>
     public void OpenAssignments(long stream, string nodeId, string sessionId, DateTimeOffset now)
     {
         try
@@ -314,7 +309,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="request">The number of the call. The response follows after the new status was written.</param>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="sessionId">The session of the node.</param>
-    /// <param name="now">The current time.</param>
     /// <exception cref="SwarmException">The node is not registered, or the session id is wrong.</exception>
     public void OnNodeShutdown(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
@@ -331,7 +325,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="request">The number of the call. The response follows after the new status was written.</param>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="sessionId">The session of the node.</param>
-    /// <param name="now">The current time.</param>
     /// <exception cref="SwarmException">The node is not registered, or the session id is wrong.</exception>
     public void OnNodeRestart(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
@@ -346,7 +339,6 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="sessionId">The session of the node.</param>
     /// <param name="updates">The task statuses.</param>
-    /// <param name="now">The current time.</param>
     public void OnStatuses(
         long request,
         string nodeId,

@@ -52,7 +52,6 @@ internal static class HostnameReservations
     /// Decides again about the nodes that report the host name of a node. Call this after that node went DOWN, was renamed or was removed. A
     /// machine that joined with the name gets it before a node that changed its name.
     /// </summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="nodeId">The id of the node that had the name.</param>
     public static void Release(IStoreTransaction tx, string nodeId)
     {

@@ -31,10 +31,8 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
 
     /// <summary>Processes a report of a node.</summary>
     /// <param name="request">The number of the call.</param>
-    /// <param name="nodeId">The node.</param>
     /// <param name="updates">The task statuses.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="now">The current time.</param>
     /// <exception cref="SwarmException">The report is invalid, or too many statuses wait. Nothing is written.</exception>
     public void Add(long request, string nodeId, IReadOnlyList<Update> updates, IStoreReader view, DateTimeOffset now)
     {
@@ -59,7 +57,6 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
     /// <summary>Processes the result of a write. Ignores results of other writes.</summary>
     /// <param name="write">The number of the write.</param>
     /// <param name="error">The error. Null after success.</param>
-    /// <param name="now">The current time.</param>
     public void OnPosted(long write, SwarmException? error, DateTimeOffset now)
     {
         if (!_inFlight.Remove(write, out IReadOnlyList<StatusWrite>? statuses))

@@ -60,7 +60,6 @@ internal sealed class HostCertificatePlanner
     /// <param name="before">The previous failure. Null if there is none.</param>
     /// <param name="authority">The address of the authority.</param>
     /// <param name="result">The failure.</param>
-    /// <param name="now">The current time.</param>
     public static FailedOrder Fail(FailedOrder? before, string authority, AcmeResult result, DateTimeOffset now)
     {
         uint count = (before?.Count ?? 0) + 1;

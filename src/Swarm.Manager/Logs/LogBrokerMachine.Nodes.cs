@@ -19,7 +19,6 @@ internal sealed partial class LogBrokerMachine
     /// <param name="stream">The number of the reader's stream.</param>
     /// <param name="selector">Selects the tasks.</param>
     /// <param name="subscriptionOptions">The options of the reader, or null.</param>
-    /// <param name="now">The current time.</param>
     public void Subscribe(long stream, LogSelector? selector, LogSubscriptionOptions? subscriptionOptions, DateTimeOffset now)
     {
         try
@@ -88,7 +87,6 @@ internal sealed partial class LogBrokerMachine
     /// <param name="publisher">The number of the publisher's stream.</param>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="message">The log lines.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>False if the buffer is full. Then call again after a response with the number of the publisher.</returns>
     /// <exception cref="SwarmException">The node must not send these lines, or the subscription does not exist.</exception>
     public bool Publish(long publisher, string nodeId, PublishLogsMessage message, DateTimeOffset now)

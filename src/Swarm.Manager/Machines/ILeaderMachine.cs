@@ -42,7 +42,6 @@ internal interface ILeaderMachine
     /// The changes. Enumerate them only once, because they can be calculated during the enumeration. If the runner was too slow, they
     /// contain each changed object only once.
     /// </param>
-    /// <param name="now">The current time.</param>
     void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now);
 
     /// <summary>Processes all timers that are due.</summary>

@@ -73,7 +73,6 @@ internal sealed class FollowingNode(string id, long stream)
     /// <param name="view">The latest state.</param>
     /// <param name="drains">The tasks that will stop.</param>
     /// <param name="maxBytes">The maximum size of the changes in bytes. The message contains at least one change, if there is any.</param>
-    /// <param name="now">The current time.</param>
     public EncodedNetworkChanges TakeMessage(
         NetworkItemIndex content,
         IStoreReader view,

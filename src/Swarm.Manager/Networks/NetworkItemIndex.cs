@@ -21,7 +21,6 @@ internal sealed class NetworkItemIndex
             : [];
 
     /// <summary>Sets, replaces or removes an item.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="item">The item. Null removes it.</param>
     /// <returns>The ids of the networks whose nodes must receive the change. Empty if nothing has changed.</returns>
     public IReadOnlyList<string> Set(NetworkItemKey key, NetworkItem? item)

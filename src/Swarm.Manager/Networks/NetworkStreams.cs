@@ -101,7 +101,6 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <param name="number">The number of the stream.</param>
     /// <param name="applied">The number of the message.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="now">The current time.</param>
     public void OnApplied(long number, ulong applied, IStoreReader view, DateTimeOffset now)
     {
         if (_byStream.TryGetValue(number, out FollowingNode? node) && node.IsBusy && applied == node.Number)

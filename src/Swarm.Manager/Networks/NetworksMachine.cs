@@ -107,7 +107,6 @@ internal sealed class NetworksMachine : ILeaderMachine
     /// <summary>Opens the stream of a node. Its session must be valid.</summary>
     /// <param name="stream">The number of the stream. Greater than zero.</param>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="now">The current time.</param>
     /// <exception cref="SwarmException">This manager is not the leader, or the node does not exist.</exception>
     public void Open(long stream, string nodeId, DateTimeOffset now)
     {
@@ -129,7 +128,6 @@ internal sealed class NetworksMachine : ILeaderMachine
     /// </summary>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="taskIds">All such tasks. Tasks of other nodes are ignored.</param>
-    /// <param name="now">The current time.</param>
     public void SetStopping(string nodeId, IEnumerable<string> taskIds, DateTimeOffset now)
     {
         if (_view is not { } view)

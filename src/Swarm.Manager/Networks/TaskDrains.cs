@@ -18,7 +18,6 @@ internal sealed class TaskDrains
     public bool IsDrained(string taskId) => _tasks.TryGetValue(taskId, out string? nodeId) && nodeId.Length == 0;
 
     /// <summary>Sets the node for which a task waits.</summary>
-    /// <param name="taskId">The task.</param>
     /// <param name="nodeId">The node. Empty if the task is drained.</param>
     public void Set(string taskId, string nodeId)
     {

@@ -24,7 +24,6 @@ internal static class TaskFactory
     /// <c>WithNetworks</c>. You can set the other properties of the task.
     /// </remarks>
     /// <param name="id">The id of the task.</param>
-    /// <param name="service">The service.</param>
     /// <param name="cluster">The cluster. Its log driver applies if the service has none. Null if there is no cluster yet.</param>
     /// <param name="slot">The slot: from 1, or from 0 for a replicated batch job. Tasks of a global service have slot 0.</param>
     /// <param name="nodeId">The node, for a task of a global service. Empty if the scheduler selects the node.</param>

@@ -25,9 +25,7 @@ internal static class TransactionExtensions
     }
 
     /// <summary>Creates a task from the current spec of a service.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="serviceId">The id of the service.</param>
-    /// <param name="key">The slot.</param>
     /// <param name="desired">The desired state. It is READY if the task must wait for another service.</param>
     /// <param name="restarts">The number of restarts in a row, including this task.</param>
     /// <param name="canWait">

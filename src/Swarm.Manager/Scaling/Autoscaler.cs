@@ -41,7 +41,6 @@ internal sealed class Autoscaler
     /// <param name="current">The number of replicas now.</param>
     /// <param name="loads">The load for each target.</param>
     /// <param name="isInUse">False if it is certain that the service has no clients.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The number, and the reason with the measured values.</returns>
     public (int Replicas, string Reason) Decide(
         ScalingSettings settings,
@@ -163,7 +162,6 @@ internal sealed class Autoscaler
 }
 
 /// <summary>The load of a service for one of its targets.</summary>
-/// <param name="Target">The target.</param>
 /// <param name="Sum">The sum of the known values, in the unit of the target.</param>
 /// <param name="Measured">The number of running tasks with a value. For a total: the number of nodes with a value.</param>
 /// <param name="Missing">The number of running tasks without a value. For a total: the number of nodes whose part is missing.</param>

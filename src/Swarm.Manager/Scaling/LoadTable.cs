@@ -160,11 +160,9 @@ internal sealed class LoadTable
     }
 
     /// <summary>Gets the load for a target.</summary>
-    /// <param name="target">The target.</param>
     /// <param name="settings">The settings of the service.</param>
     /// <param name="running">The running tasks of the service.</param>
     /// <param name="silentNodes">The number of nodes that have not reported their connections.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The load, and the first error that a node has reported for a missing value.</returns>
     public (SourceLoad Load, string? Error) Read(
         ScalingTarget target,

@@ -8,7 +8,6 @@ namespace Swarm.Manager;
 
 /// <summary>Records what became of the planned times of a schedule. It does not know how a run is executed. Not thread-safe.</summary>
 /// <param name="status">The stored status. It changes.</param>
-/// <param name="schedule">The schedule.</param>
 /// <param name="maxEntries">The length of the history. Runs that have not ended stay, also beyond it.</param>
 internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, int maxEntries)
 {

@@ -22,7 +22,6 @@ internal static class CertificateBlacklist
     public const string EarlierValidityKey = "swarm.ext.v1.earlier-validity";
 
     /// <summary>Blocks the certificates with an id. A controller removes the entry some time after the expiry time.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="cluster">The cluster object in this transaction.</param>
     /// <param name="id">The id in the certificates.</param>
     /// <param name="expiry">
@@ -38,7 +37,6 @@ internal static class CertificateBlacklist
     }
 
     /// <summary>Blocks all certificates of a node until the last of them has expired.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="cluster">The cluster object in this transaction.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <param name="notAfter">The expiry time of the node's newest certificate. Null if it is unknown.</param>
@@ -70,7 +68,6 @@ internal static class CertificateBlacklist
     /// </summary>
     /// <param name="cluster">The stored cluster object. It does not change.</param>
     /// <param name="spec">The new spec.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>A copy of the cluster object with the new spec.</returns>
     public static Cluster ChangeSpec(Cluster cluster, ClusterSpec spec, DateTimeOffset now)
     {

@@ -11,7 +11,6 @@ internal static class ControllerContextExtensions
 {
     /// <summary>Runs a transaction about an object. If it fails, the error is logged and the object is skipped.</summary>
     /// <param name="context">The context of the controller.</param>
-    /// <param name="subject">The object.</param>
     /// <param name="update">Reads and writes the state.</param>
     /// <returns>False if the controller cannot write more in this turn. Then try again in the next turn.</returns>
     public static bool TryUpdateOrSkip(this IControllerContext context, IStoreObject subject, Action<IStoreTransaction> update)

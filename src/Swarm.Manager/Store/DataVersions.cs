@@ -55,7 +55,6 @@ internal static class DataVersions
     /// Gets the newest versions that were selected for a service, after its spec has changed. A version counts as selected from the moment
     /// at which the service uses it. So the managers do not select it again after a rollback.
     /// </summary>
-    /// <param name="state">The store.</param>
     /// <param name="before">The service with its old spec.</param>
     /// <param name="after">The service with its new spec.</param>
     /// <returns>The ids of the versions, by key.</returns>

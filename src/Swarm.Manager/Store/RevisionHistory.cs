@@ -65,7 +65,6 @@ internal static class RevisionHistory
     /// Stores the revisions that only the service object contains. Call this method before a change that removes a spec from the object.
     /// Their numbers then stay the same.
     /// </summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="service">The service before the change.</param>
     /// <returns>The complete history, ordered by number.</returns>
     public static IReadOnlyList<ServiceRevision> StoreAll(IStoreTransaction tx, Service service)

@@ -88,7 +88,6 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     /// <summary>Processes the end of a call, after its result was written.</summary>
     /// <param name="call">The call. Calls of an earlier leadership term are ignored.</param>
     /// <param name="isDone">False if the call or the write failed.</param>
-    /// <param name="now">The current time.</param>
     public void OnEnded(VolumeCall call, bool isDone, DateTimeOffset now)
     {
         VolumeAction action = call.Action;
@@ -208,7 +207,6 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
 
 /// <summary>An output of <see cref="ClusterVolumesMachine"/>. <see cref="VolumeManager"/> executes it, writes the result, and reports the end.</summary>
 /// <param name="Action">The call.</param>
-/// <param name="Volume">The volume.</param>
 /// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
 /// <param name="Secrets">The secrets that the plugin needs.</param>
 internal sealed record VolumeCall(VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets)

@@ -27,7 +27,6 @@ public ref struct DnsWriter
     /// <summary>Creates a writer and writes the message header.</summary>
     /// <param name="message">The buffer, at least 12 bytes. At most 65,535 bytes are used.</param>
     /// <param name="id">The id. A response must have the same id as its query.</param>
-    /// <param name="flags">The flags.</param>
     /// <param name="code">The result of the query. For values above 15, also call <see cref="TryAddEdns"/>.</param>
     /// <exception cref="ArgumentException">The buffer is too small for the header.</exception>
     public DnsWriter(Span<byte> message, ushort id, DnsFlags flags, DnsResponseCode code = DnsResponseCode.None)

@@ -35,7 +35,6 @@ public sealed class IptablesClient
     /// Detects which backend a network namespace uses: the backend with more rules, or the default backend of the machine if both have the
     /// same number.
     /// </summary>
-    /// <param name="ns">The network namespace.</param>
     /// <returns>The backend. Null if none works.</returns>
     public static IptablesBackend? Detect(NetworkNamespace ns)
     {

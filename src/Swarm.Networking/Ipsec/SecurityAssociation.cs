@@ -35,7 +35,6 @@ internal sealed record SecurityAssociation(IPAddress Source, IPAddress Destinati
 }
 
 /// <summary>An association and its counters.</summary>
-/// <param name="Association">The association.</param>
 /// <param name="Packets">The number of encrypted or decrypted packets.</param>
 /// <param name="Bytes">The number of encrypted or decrypted bytes.</param>
 /// <param name="Sequence">

@@ -60,7 +60,6 @@ public sealed class IpvsBatch
     /// <summary>
     /// Replaces the settings of a destination. With weight 0, it gets no new connections, and its open connections continue.
     /// </summary>
-    /// <param name="service">The service.</param>
     /// <param name="destination">The destination. If it does not exist, the change fails (errno 2).</param>
     /// <returns>This batch.</returns>
     public IpvsBatch Update(IpvsServiceKey service, IpvsDestination destination) =>
@@ -70,7 +69,6 @@ public sealed class IpvsBatch
     /// Removes a destination. Its open connections then get no more responses. To avoid this, set the weight to 0 and wait some time before
     /// you remove the destination.
     /// </summary>
-    /// <param name="service">The service.</param>
     /// <param name="destination">
     /// The destination. Only its address and port are used. If it does not exist, the change fails (errno 2).
     /// </param>

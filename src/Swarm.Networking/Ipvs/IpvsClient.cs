@@ -62,7 +62,6 @@ public sealed class IpvsClient : IDisposable
     }
 
     /// <summary>Creates an empty batch for many changes.</summary>
-    /// <returns>The batch.</returns>
     public IpvsBatch CreateBatch() => new(_family);
 
     /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
@@ -92,25 +91,20 @@ public sealed class IpvsClient : IDisposable
     }
 
     /// <summary>Adds a service. It has no destinations at first.</summary>
-    /// <param name="service">The service.</param>
     /// <exception cref="NetlinkException">
     /// The service exists (errno 17), the scheduler does not exist (errno 2), or another error.
     /// </exception>
     public void Add(IpvsService service) => ApplySingle(batch => batch.Add(service));
 
     /// <summary>Replaces the settings of a service. Its destinations and connections do not change.</summary>
-    /// <param name="service">The service.</param>
     /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error.</exception>
     public void Update(IpvsService service) => ApplySingle(batch => batch.Update(service));
 
     /// <summary>Removes a service and its destinations.</summary>
-    /// <param name="service">The service.</param>
     /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error.</exception>
     public void Remove(IpvsServiceKey service) => ApplySingle(batch => batch.Remove(service));
 
     /// <summary>Adds a destination to a service.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="destination">The destination.</param>
     /// <exception cref="NetlinkException">
     /// The destination exists (errno 17), the service does not exist (errno 3), or another error.
     /// </exception>
@@ -119,8 +113,6 @@ public sealed class IpvsClient : IDisposable
     /// <summary>
     /// Replaces the settings of a destination. With weight 0, it gets no new connections, and its open connections continue.
     /// </summary>
-    /// <param name="service">The service.</param>
-    /// <param name="destination">The destination.</param>
     /// <exception cref="NetlinkException">The destination (errno 2) or the service (errno 3) does not exist, or another error.</exception>
     public void Update(IpvsServiceKey service, IpvsDestination destination) => ApplySingle(batch => batch.Update(service, destination));
 
@@ -128,7 +120,6 @@ public sealed class IpvsClient : IDisposable
     /// Removes a destination. This breaks its open connections. To avoid this, set the weight to 0 and wait some time before you remove the
     /// destination.
     /// </summary>
-    /// <param name="service">The service.</param>
     /// <param name="destination">The destination. Only its address and port are used.</param>
     /// <exception cref="NetlinkException">The destination (errno 2) or the service (errno 3) does not exist, or another error.</exception>
     public void Remove(IpvsServiceKey service, IpvsDestination destination) => ApplySingle(batch => batch.Remove(service, destination));
@@ -142,7 +133,6 @@ public sealed class IpvsClient : IDisposable
     public void ResetStatistics() => Execute(IpvsWire.Command.Zero, "reset the statistics of IPVS");
 
     /// <summary>Gets all services in the network namespace, including those of other programs.</summary>
-    /// <returns>The services.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<IpvsServiceStatus> GetServices() =>
         List<IpvsServiceStatus>("list the IPVS services", IpvsWire.Command.GetService, null, static (in message, list) =>
@@ -154,7 +144,6 @@ public sealed class IpvsClient : IDisposable
         });
 
     /// <summary>Gets the destinations of a service.</summary>
-    /// <param name="service">The service.</param>
     /// <returns>The destinations. Empty if the service does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<IpvsDestinationStatus> GetDestinations(IpvsServiceKey service) =>

@@ -32,10 +32,8 @@ public readonly record struct IpvsServiceKey
     public ushort Port { get; }
 
     /// <summary>Creates the key of a service by address.</summary>
-    /// <param name="protocol">The protocol.</param>
     /// <param name="address">The virtual address, IPv4 or IPv6.</param>
     /// <param name="port">The port. 0 for all ports. This needs persistence.</param>
-    /// <returns>The key.</returns>
     public static IpvsServiceKey ByAddress(IpvsProtocol protocol, IPAddress address, ushort port)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -49,7 +47,6 @@ public readonly record struct IpvsServiceKey
     /// </summary>
     /// <param name="mark">The mark. Cannot be 0.</param>
     /// <param name="family">InterNetwork or InterNetworkV6.</param>
-    /// <returns>The key.</returns>
     public static IpvsServiceKey ByMark(uint mark, AddressFamily family = AddressFamily.InterNetwork)
     {
         ArgumentOutOfRangeException.ThrowIfZero(mark);

@@ -146,7 +146,6 @@ internal static class IpvsWire
     }
 
     /// <summary>Reads a destination. Returns null if the message contains none.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="family">
     /// The address family of the service. Kernels before 3.18 do not send the address family of the destination.
     /// </param>

@@ -31,19 +31,16 @@ public sealed class NetworkNamespace : IDisposable
     private string? Inode => new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{Descriptor}")).LinkTarget;
 
     /// <summary>Opens the namespace of the calling thread.</summary>
-    /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException"><c>/proc</c> is not available.</exception>
     public static NetworkNamespace OpenCurrent() => Open(CurrentThreadPath);
 
     /// <summary>Opens a namespace by its name.</summary>
     /// <param name="name">The name, as in <c>ip netns list</c>.</param>
-    /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">There is no namespace with this name.</exception>
     public static NetworkNamespace OpenNamed(string name) => Open(PathOf(name));
 
     /// <summary>Opens a namespace by its file.</summary>
     /// <param name="path">The path, for example <c>/run/docker/netns/1-abc</c>.</param>
-    /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">The file does not exist, or permission was denied.</exception>
     public static NetworkNamespace Open(string path)
     {
@@ -58,7 +55,6 @@ public sealed class NetworkNamespace : IDisposable
         Directory.Exists(Folder) ? [.. Directory.EnumerateFiles(Folder).Select(static f => Path.GetFileName(f))] : [];
 
     /// <summary>Creates a namespace without a name. It contains only a loopback link, which is down.</summary>
-    /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public static NetworkNamespace Create() =>
         NamespaceThread.Run(static () =>
@@ -67,7 +63,6 @@ public sealed class NetworkNamespace : IDisposable
 
     /// <summary>Creates a namespace with a name. It exists until <see cref="Delete"/> is called.</summary>
     /// <param name="name">The name. It must be a valid file name.</param>
-    /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">The name already exists (errno 17), or the kernel rejected the request.</exception>
     public static NetworkNamespace Create(string name)
     {
@@ -106,7 +101,6 @@ public sealed class NetworkNamespace : IDisposable
     /// Deletes the name of a namespace. The namespace itself is deleted as soon as no handle and no process uses it. Does nothing if the
     /// name does not exist.
     /// </summary>
-    /// <param name="name">The name.</param>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public static void Delete(string name)
     {

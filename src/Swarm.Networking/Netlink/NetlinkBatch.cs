@@ -76,7 +76,6 @@ internal sealed class NetlinkBatch
     }
 
     /// <summary>Adds an attribute.</summary>
-    /// <param name="type">The type.</param>
     /// <param name="value">The value, up to 65,531 bytes.</param>
     public NetlinkBatch Put(ushort type, ReadOnlySpan<byte> value)
     {
@@ -98,7 +97,6 @@ internal sealed class NetlinkBatch
         Put(type, BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
     /// <summary>Adds an attribute with text that ends with a zero byte.</summary>
-    /// <param name="type">The type.</param>
     /// <param name="value">The text, up to 255 bytes in UTF-8.</param>
     /// <exception cref="ArgumentException">The text is too long.</exception>
     public NetlinkBatch Put(ushort type, string value)

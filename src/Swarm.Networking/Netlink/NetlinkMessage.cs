@@ -6,7 +6,6 @@ namespace Swarm.Networking.Netlink;
 
 /// <summary>A message from the kernel. It is not copied, so it is valid only until the handler that receives it returns.</summary>
 /// <param name="type">The message type of the protocol.</param>
-/// <param name="flags">The flags.</param>
 /// <param name="payload">The bytes after the netlink header.</param>
 internal readonly ref struct NetlinkMessage(ushort type, NetlinkFlags flags, ReadOnlySpan<byte> payload)
 {

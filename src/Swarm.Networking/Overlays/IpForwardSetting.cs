@@ -26,7 +26,6 @@ internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
     /// Disables forwarding if this program enabled it and no network needs it now. If another program has rules for forwarded packets, it
     /// started later and needs forwarding, so forwarding stays enabled.
     /// </summary>
-    /// <param name="desired">The desired networks.</param>
     /// <param name="failures">Receives errors.</param>
     /// <returns>The changed settings.</returns>
     public IReadOnlyList<SettingEntry> Release(HostNetworks desired, ICollection<Exception> failures)

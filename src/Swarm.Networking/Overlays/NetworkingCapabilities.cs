@@ -31,7 +31,6 @@ public sealed record NetworkingCapabilities
         };
 
     /// <summary>Checks whether a balancer can be used.</summary>
-    /// <param name="balancer">The balancer.</param>
     /// <returns>False if something is missing.</returns>
     public bool Has(BalancerKind balancer) =>
         Balancer is not null

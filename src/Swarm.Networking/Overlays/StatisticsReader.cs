@@ -33,7 +33,6 @@ internal static class StatisticsReader
 
     /// <summary>Counts the open connections that the balancer of a network has sent to the tasks of services.</summary>
     /// <param name="ns">The namespace of the network.</param>
-    /// <param name="services">The services.</param>
     /// <param name="isDirectReturn">Whether replies do not pass the balancer. Then only IPVS knows which connections are open.</param>
     /// <param name="counts">The numbers by <see cref="OverlayService.Id"/> and <see cref="OverlayBackend.Name"/>. They are increased.</param>
     public static void CountOpen(

@@ -36,7 +36,6 @@ internal sealed class Draining(TimeSpan time)
 
     /// <summary>Replaces early removals of destinations by weight 0, and adds the removals that are now due.</summary>
     /// <param name="changes">The changes to the desired state.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The changes to apply now.</returns>
     public List<KernelChange> DelayRemovals(IReadOnlyList<KernelChange> changes, DateTimeOffset now)
     {

@@ -28,7 +28,6 @@ internal abstract record KernelEntry
 }
 
 /// <summary>A link.</summary>
-/// <param name="Name">The name.</param>
 /// <param name="Kind">The name of its type in the kernel.</param>
 /// <param name="Mtu">The largest packet in bytes.</param>
 /// <param name="Address">The link address. Null matches any address.</param>
@@ -92,7 +91,6 @@ internal sealed record LinkEntry(string Name, string Kind, int Mtu, PhysicalAddr
 
 /// <summary>A setting in <c>/proc/sys</c>.</summary>
 /// <param name="Path">The path, for example <c>net/ipv4/ip_forward</c>.</param>
-/// <param name="Value">The value.</param>
 internal sealed record SettingEntry(string Path, string Value) : KernelEntry
 {
     /// <summary>Whether to ignore the setting if the kernel does not have it.</summary>
@@ -114,7 +112,6 @@ internal sealed record SettingEntry(string Path, string Value) : KernelEntry
 
 /// <summary>An address of a link.</summary>
 /// <param name="Link">The name of the link.</param>
-/// <param name="Address">The address.</param>
 /// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
 internal sealed record AddressEntry(string Link, IPAddress Address, int PrefixLength) : KernelEntry
 {
@@ -128,7 +125,6 @@ internal sealed record AddressEntry(string Link, IPAddress Address, int PrefixLe
 }
 
 /// <summary>A route.</summary>
-/// <param name="Destination">The destination network.</param>
 /// <param name="Gateway">The next router.</param>
 /// <param name="Link">The name of the link.</param>
 internal sealed record RouteEntry(IPNetwork Destination, IPAddress Gateway, string Link) : KernelEntry
@@ -144,8 +140,6 @@ internal sealed record RouteEntry(IPNetwork Destination, IPAddress Gateway, stri
 
 /// <summary>The link address of an IP address at the other end of a tunnel.</summary>
 /// <param name="Link">The name of the tunnel's link.</param>
-/// <param name="Address">The IP address.</param>
-/// <param name="LinkAddress">The link address.</param>
 internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAddress LinkAddress) : KernelEntry
 {
     public override object Key => (nameof(NeighbourEntry), Link, Address);
@@ -159,7 +153,6 @@ internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAd
 
 /// <summary>The host that has a link address at the other end of a tunnel.</summary>
 /// <param name="Link">The name of the tunnel's link.</param>
-/// <param name="LinkAddress">The link address.</param>
 /// <param name="Remote">The address of the host.</param>
 internal sealed record ForwardingEntry(string Link, PhysicalAddress LinkAddress, IPAddress Remote) : KernelEntry
 {

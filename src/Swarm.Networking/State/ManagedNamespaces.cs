@@ -50,7 +50,6 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     public ManagedNamespace? Get(string name) => _namespaces.GetValueOrDefault(name);
 
     /// <summary>Gets the namespace of a plan. Creates the namespace if it belongs to the owner and does not exist.</summary>
-    /// <param name="plan">The plan.</param>
     /// <param name="owner">The owner of the plan.</param>
     /// <param name="readKernel">
     /// Whether to check that the name still refers to the same namespace. Is set to true if the namespace was not open before, because its
@@ -115,7 +114,6 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     /// <summary>
     /// Closes namespaces that are not in the desired state. Deletes those of them that belong to the owner, with their content.
     /// </summary>
-    /// <param name="owner">The owner.</param>
     /// <param name="desired">The names of the namespaces in the desired state.</param>
     /// <param name="failures">Receives an exception for each namespace that could not be deleted.</param>
     /// <returns>The names of the deleted namespaces.</returns>

@@ -31,7 +31,6 @@ internal static class NamespaceSettings
     }
 
     /// <summary>Writes a setting.</summary>
-    /// <param name="setting">The setting.</param>
     /// <param name="isHost">Whether this is the host's namespace, where other connections must continue to work.</param>
     public static void Write(SettingEntry setting, bool isHost)
     {

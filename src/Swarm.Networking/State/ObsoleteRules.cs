@@ -16,7 +16,6 @@ internal static class ObsoleteRules
     private const ushort TableName = 1;
 
     /// <summary>Removes obsolete rules from a network namespace. Starts a tool only if there are rules that it can remove.</summary>
-    /// <param name="ns">The network namespace.</param>
     /// <param name="owner">The name of the nftables table.</param>
     /// <param name="prefix">The prefix of the iptables chains.</param>
     /// <param name="used">The iptables backend in use. Null for nftables.</param>

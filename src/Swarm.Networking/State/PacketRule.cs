@@ -134,7 +134,6 @@ internal abstract record PacketAction
 }
 
 /// <summary>A target of a redirected connection.</summary>
-/// <param name="Address">The address.</param>
 /// <param name="Port">The port. If it is 0, the destination port does not change.</param>
 /// <param name="Weight">The share of connections, greater than 0.</param>
 internal readonly record struct PacketTarget(IPAddress Address, ushort Port, int Weight);

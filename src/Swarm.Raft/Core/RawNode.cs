@@ -117,7 +117,6 @@ public sealed class RawNode
     internal void MarkLastAsNotUrgent() => _machine.MarkLastAsNotUrgent();
 
     /// <summary>Proposes a change of one member.</summary>
-    /// <param name="change">The change.</param>
     /// <returns>The immediate result.</returns>
     public ProposalResult ProposeConfChange(ConfChange change)
     {
@@ -126,7 +125,6 @@ public sealed class RawNode
     }
 
     /// <summary>Proposes a change of several members in one step.</summary>
-    /// <param name="change">The change.</param>
     /// <returns>The immediate result.</returns>
     public ProposalResult ProposeConfChange(ConfChangeV2 change)
     {
@@ -160,7 +158,6 @@ public sealed class RawNode
     /// Ends the leadership of this member without a chosen successor. An election follows. Has no effect if this member does not lead in
     /// the given term.
     /// </summary>
-    /// <param name="term">The term.</param>
     public void StepDown(ulong term) => _machine.StepDown(term);
 
     /// <summary>

@@ -18,7 +18,6 @@ public sealed record ConfChange(ConfChangeType Type, ulong NodeId, ReadOnlyMemor
 
     /// <summary>Decodes a change that <see cref="Encode"/> or an etcd member created. Unknown fields are skipped.</summary>
     /// <param name="data">The data of an entry.</param>
-    /// <returns>The change.</returns>
     /// <exception cref="FormatException">The data is not a valid change. The message contains the position.</exception>
     public static ConfChange Decode(ReadOnlySpan<byte> data) => ConfChangeCodec.Decode(data);
 }

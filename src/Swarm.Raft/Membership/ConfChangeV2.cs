@@ -52,7 +52,6 @@ public sealed class ConfChangeV2
 
     /// <summary>Decodes a change that <see cref="Encode"/> or an etcd member created. Unknown fields are skipped.</summary>
     /// <param name="data">The data of an entry.</param>
-    /// <returns>The change.</returns>
     /// <exception cref="FormatException">The data is not a valid change. The message contains the position.</exception>
     public static ConfChangeV2 Decode(ReadOnlySpan<byte> data) => ConfChangeCodec.DecodeV2(data);
 }

@@ -15,7 +15,6 @@ public interface IRaftStateMachine
     /// <remarks>
     /// <see cref="RaftStateMachine"/> receives only the commands. With <c>Swarm.Raft.Hosting</c>, this is true for all state machines.
     /// </remarks>
-    /// <param name="entry">The entry.</param>
     /// <returns>The result for the caller who proposed the entry, if that caller waits on this member.</returns>
     object? Apply(in LogEntry entry);
 
@@ -23,7 +22,6 @@ public interface IRaftStateMachine
     /// Reports that a membership change took effect. The next change can be proposed now. This method is called after <see cref="Apply"/>
     /// of the same entry. After a restart, it is called again for each change that is applied again.
     /// </summary>
-    /// <param name="entry">The entry.</param>
     /// <param name="members">The new members.</param>
     void MembersChanged(in LogEntry entry, ConfState members);
 

@@ -140,7 +140,6 @@ public sealed class RaftNode : IAsyncDisposable
         Await(new AwaitedProposal(data, EntryType.Normal), cancellationToken);
 
     /// <summary>Proposes a change of one member. Only the leader accepts proposals.</summary>
-    /// <param name="change">The change.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be committed.</param>
     /// <returns>The result of <see cref="IRaftStateMachine.Apply"/> for this entry on this member. The change is in effect then.</returns>
     /// <exception cref="RaftException">The change was not committed, or the outcome is unknown. See
@@ -279,7 +278,6 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>
     /// Ends the leadership of this member without a chosen successor. Has no effect if this member does not lead in the given term.
     /// </summary>
-    /// <param name="term">The term.</param>
     public void StepDown(ulong term) => Inbox.Call(() => _core.StepDown(term));
 
     /// <summary>Requests a leadership transfer to another voter.</summary>

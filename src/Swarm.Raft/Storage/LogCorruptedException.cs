@@ -12,20 +12,16 @@ public sealed class LogCorruptedException : IOException
         + "and add it again. No data is lost then. Otherwise restore a backup into a new group.";
 
     /// <summary>Creates the exception for <see cref="LogProblem.Damaged"/>.</summary>
-    /// <param name="file">The file.</param>
     /// <param name="offset">The position in the file, in bytes.</param>
     /// <param name="finding">The damage at this position.</param>
-    /// <param name="innerException">The cause.</param>
     public LogCorruptedException(string file, long offset, string finding, Exception? innerException = null)
         : this(file, offset, finding, LogProblem.Damaged, RestoreOrRejoin, innerException) { }
 
     /// <summary>Creates the exception for any problem.</summary>
-    /// <param name="file">The file.</param>
     /// <param name="offset">The position in the file, in bytes.</param>
     /// <param name="finding">What is wrong at this position.</param>
     /// <param name="problem">The kind of problem.</param>
     /// <param name="remedy">What the operator must do.</param>
-    /// <param name="innerException">The cause.</param>
     public LogCorruptedException(
         string file,
         long offset,

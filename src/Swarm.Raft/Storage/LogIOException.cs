@@ -17,7 +17,6 @@ public sealed class LogIOException : IOException
     /// <param name="offset">The position in the file, in bytes; 0 if the operation has no position.</param>
     /// <param name="reason">The error message of the system.</param>
     /// <param name="errorNumber">The error number of the system (errno); 0 if it is unknown.</param>
-    /// <param name="innerException">The cause.</param>
     public LogIOException(
         DiskOperation operation,
         string file,

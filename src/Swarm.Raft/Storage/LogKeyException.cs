@@ -7,7 +7,6 @@ namespace Swarm.Raft.Storage;
 public sealed class LogKeyException : IOException
 {
     /// <summary>Creates the exception.</summary>
-    /// <param name="file">The file.</param>
     /// <param name="offset">The position in the file, in bytes.</param>
     /// <param name="keyId">The id of the missing key; 0 if the data is not encrypted.</param>
     public LogKeyException(string file, long offset, uint keyId)

@@ -27,7 +27,6 @@ public sealed class OldLog
     /// Selects the first free directory. If all are used, it empties the last one. If the log has no files, an earlier attempt may have moved
     /// them. Then it selects the directory of that attempt, and does not change it.
     /// </summary>
-    /// <param name="files">The file system.</param>
     /// <param name="parent">The directory that contains <c>old-logs</c>.</param>
     /// <param name="subdirectory">The place of the files of the log, in the parent and in the new directory. Can be empty.</param>
     /// <exception cref="LogIOException">The disk failed.</exception>

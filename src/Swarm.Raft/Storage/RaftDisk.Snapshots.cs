@@ -7,7 +7,6 @@ public sealed partial class RaftDisk
     /// <summary>Opens a snapshot of a stopped member. This method is for tools.</summary>
     /// <param name="options">The options, as for <see cref="Open"/>.</param>
     /// <param name="snapshot">The snapshot. <see cref="Inspect"/> returns it.</param>
-    /// <returns>The snapshot.</returns>
     public static SnapshotReadStream OpenSnapshot(RaftDiskOptions options, SnapshotMetadata snapshot)
     {
         ArgumentNullException.ThrowIfNull(options);

@@ -78,8 +78,6 @@ public sealed class RaftDiskOptions
     /// Creates options for a member in a small program: segments of 512 KiB (up to 16 MiB while much is written), a snapshot after 1 MiB,
     /// and 256 KiB of entries for members that are slightly behind.
     /// </summary>
-    /// <param name="directory">The directory.</param>
-    /// <returns>The options.</returns>
     public static RaftDiskOptions Embedded(string directory) =>
         new()
         {

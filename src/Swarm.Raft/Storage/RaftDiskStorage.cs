@@ -17,7 +17,6 @@ public sealed class RaftDiskStorage : IRaftStorage
     private volatile Rotation _rotation;
 
     /// <summary>Creates the storage.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="maintenance">A work queue that can block, for example <see cref="RaftWorkQueues.Snapshots"/>. Null: the write queue does
     /// the maintenance when it is necessary.</param>
     /// <param name="writing">The write queue of the member (<see cref="RaftWorkQueues.Writing"/>). Key rotation needs it

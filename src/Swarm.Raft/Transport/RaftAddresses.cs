@@ -43,7 +43,6 @@ public sealed class RaftAddresses
     }
 
     /// <summary>Gets whether a member was removed. Its id must never be used again.</summary>
-    /// <param name="id">The id.</param>
     /// <returns>True if the group had this member.</returns>
     public bool IsRemoved(ulong id) => _removed.Contains(id);
 
@@ -94,7 +93,6 @@ public sealed class RaftAddresses
 
     /// <summary>Reads addresses that <see cref="Write"/> wrote. The stream can contain more data after them.</summary>
     /// <param name="input">The content of a snapshot.</param>
-    /// <returns>The addresses.</returns>
     /// <exception cref="IOException">The data is incomplete, or the disk failed.</exception>
     /// <exception cref="InvalidDataException">The data has another format.</exception>
     public static RaftAddresses Read(Stream input)

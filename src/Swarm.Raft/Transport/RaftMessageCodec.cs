@@ -22,7 +22,6 @@ public static class RaftMessageCodec
     private const byte AutoLeave = 4;
 
     /// <summary>Gets the size of an encoded message.</summary>
-    /// <param name="message">The message.</param>
     /// <returns>The size in bytes.</returns>
     public static long GetSize(in RaftMessage message)
     {
@@ -42,7 +41,6 @@ public static class RaftMessageCodec
     }
 
     /// <summary>Encodes a message.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="output">Receives <see cref="GetSize"/> bytes.</param>
     /// <exception cref="ArgumentException">The encoded message would be larger than 2 GiB.</exception>
     public static void Encode(in RaftMessage message, IBufferWriter<byte> output)

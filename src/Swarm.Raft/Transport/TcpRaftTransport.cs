@@ -33,7 +33,6 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     private bool _disposed;
 
     /// <summary>Creates a transport. Pass it to the <see cref="RaftNode"/>, then call <see cref="Start"/>.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="addresses">Returns the current addresses from the state machine. It can be called from any thread.</param>
     /// <exception cref="ArgumentException">An option is not valid.</exception>
     public TcpRaftTransport(TcpRaftTransportOptions options, Func<RaftAddresses> addresses)

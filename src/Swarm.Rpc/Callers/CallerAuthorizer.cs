@@ -359,7 +359,6 @@ internal static class CallerRoles
 }
 
 /// <summary>A simple implementation of <see cref="ICallerIdentity"/>.</summary>
-/// <param name="Role">The role.</param>
 /// <param name="NodeId">The id of the node or of the client. Empty for a caller without a certificate.</param>
 /// <param name="Organization">The id of the cluster. Empty for a caller without a certificate.</param>
 /// <param name="RemoteAddress">The address of the caller. Empty if it is unknown or if the caller is local.</param>

@@ -10,7 +10,6 @@ namespace Swarm.Rpc.Internal;
 public static class ServiceInterception
 {
     /// <summary>Creates a service definition whose calls pass through interceptors first.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="interceptors">The interceptors. The first one is the outermost.</param>
     public static ServerServiceDefinition With(this ServerServiceDefinition service, params ReadOnlySpan<Interceptor> interceptors)
     {

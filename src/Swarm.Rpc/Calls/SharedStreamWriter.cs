@@ -6,7 +6,6 @@ namespace Swarm.Rpc.Internal;
 
 /// <summary>Lets several writers use one gRPC stream, which accepts only one message at a time. Thread-safe.</summary>
 /// <typeparam name="T">The messages of the stream.</typeparam>
-/// <param name="stream">The stream.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SharedStreamWriter<T>(IAsyncStreamWriter<T> stream)
 {

@@ -6,7 +6,6 @@ namespace Swarm.Rpc.Links;
 
 /// <summary>The frames of one call in both directions, with their flow control. Belongs to the mailbox of its link.</summary>
 /// <remarks>The receiver gives credit only while its reader has taken all messages. So it keeps at most one window and one message.</remarks>
-/// <param name="link">The link.</param>
 /// <param name="number">The number of the call.</param>
 /// <param name="inbox">Receives the messages.</param>
 /// <param name="maxMessageSize">The maximum size of a received message, in bytes.</param>
@@ -38,7 +37,6 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     public bool HasSent { get; private set; }
 
     /// <summary>Sends a frame after the earlier ones of this call.</summary>
-    /// <param name="type">The type.</param>
     /// <param name="payload">The payload. A message can have any size.</param>
     /// <param name="sent">Completes when the link has taken all of it.</param>
     public void Add(FrameType type, byte[] payload, TaskCompletionSource? sent = null)

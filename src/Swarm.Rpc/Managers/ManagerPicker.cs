@@ -34,7 +34,6 @@ public sealed class ManagerPicker(SeededRandom random)
 
     /// <summary>Records an observed weight, for example from a manager list.</summary>
     /// <param name="peer">The manager. It is added if it is not known.</param>
-    /// <param name="weight">The weight.</param>
     public void Observe(ManagerPeer peer, int weight)
     {
         int bounded = Math.Clamp(weight, -MaxWeight, MaxWeight);
@@ -51,11 +50,9 @@ public sealed class ManagerPicker(SeededRandom random)
     }
 
     /// <summary>Records that a call to a manager succeeded.</summary>
-    /// <param name="peer">The manager.</param>
     public void ObserveSuccess(ManagerPeer peer) => ObserveKnown(peer, ObservationWeight);
 
     /// <summary>Records that a manager was unreachable or that a call to it failed.</summary>
-    /// <param name="peer">The manager.</param>
     public void ObserveFailure(ManagerPeer peer) => ObserveKnown(peer, -ObservationWeight);
 
     /// <summary>
@@ -84,7 +81,6 @@ public sealed class ManagerPicker(SeededRandom random)
     }
 
     /// <summary>Removes a manager.</summary>
-    /// <param name="peer">The manager.</param>
     public void Remove(ManagerPeer peer) => _peers.RemoveAll(p => p.Peer == peer);
 
     /// <summary>Selects a manager at random, in proportion to the weights.</summary>

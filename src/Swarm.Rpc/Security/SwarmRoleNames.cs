@@ -28,7 +28,6 @@ public static class SwarmRoleNames
     public const string CertificateAuthority = "swarm-ca";
 
     /// <summary>Gets the organizational unit of a node's role.</summary>
-    /// <param name="role">The role.</param>
     /// <returns><see cref="Manager"/> or <see cref="Worker"/>.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -16,7 +16,6 @@ internal static class ContainerNetworks
     private const int MaxDnsServers = 2;
 
     /// <summary>Gets the networks that the container of a task joins, in this order.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="cluster">The networks of the cluster, with their names in the engine.</param>
     public static IReadOnlyList<ContainerJoin> Of(ClusterTask task, IReadOnlyList<ContainerNetwork> cluster) =>
         [

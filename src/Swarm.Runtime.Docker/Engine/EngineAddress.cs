@@ -27,7 +27,6 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
     public bool IsTcp => Endpoint.Scheme is not ("unix" or "npipe");
 
     /// <summary>Finds the engine. The order is: the options, DOCKER_HOST, the current context, and the default of the system.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="variable">Reads an environment variable.</param>
     /// <exception cref="ArgumentException">DOCKER_HOST or the context is not valid.</exception>
     public static EngineAddress Find(DockerExecutorOptions options, Func<string, string?> variable)

@@ -8,7 +8,6 @@ namespace Swarm.Runtime.Docker.Attachments;
 /// Controls a task that only holds the addresses of a user's container. The networks of the node end it when the engine has disconnected the
 /// container: they ask the managers to remove the task. So the task continues until then, also after a restart of this program.
 /// </summary>
-/// <param name="task">The task.</param>
 /// <param name="containers">The ids of users' containers. They are known a moment after the task is running.</param>
 internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
     : TaskControllerBase(task),

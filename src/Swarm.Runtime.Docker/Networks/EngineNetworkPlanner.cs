@@ -26,7 +26,6 @@ internal static class EngineNetworkPlanner
     public const string RenamedLabel = "swarm.ext.v1.network.renamed";
 
     /// <summary>Creates the plan for one network.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="nodeId">The node that owns the network.</param>
     /// <param name="existing">All networks of the engine.</param>
     /// <param name="inUse">The ids of networks that cannot be replaced, because containers use them.</param>

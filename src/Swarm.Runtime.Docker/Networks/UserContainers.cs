@@ -20,7 +20,6 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     private readonly ConcurrentQueue<(string Network, string Container, EndpointSettings Endpoint)> _disconnected = new();
 
     /// <summary>Disconnects the containers of a network. The engine then can remove the network.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="onlyOfUsers">Whether the containers of tasks stay connected, and those that do not run.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task DisconnectAsync(NetworkResponse network, bool onlyOfUsers, CancellationToken cancellationToken)
@@ -62,7 +61,6 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     /// Connects a container again that has lost its link to a network. If this is not possible, the container of a task ends, so that the
     /// managers replace the task.
     /// </summary>
-    /// <param name="network">The network.</param>
     /// <param name="container">The id of the container.</param>
     /// <param name="isDisconnected">Checks whether the link is outside of the container now.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

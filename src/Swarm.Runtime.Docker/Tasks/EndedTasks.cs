@@ -10,7 +10,6 @@ namespace Swarm.Runtime.Docker;
 /// managers have already replaced the task, so its container would be an additional replica. Thread-safe.
 /// </summary>
 /// <param name="stopIfRunning">Stops a container if it runs. Returns true if it was running.</param>
-/// <param name="logger">The logger.</param>
 internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> stopIfRunning, ILogger logger) : IAsyncDisposable
 {
     private readonly Lock _lock = new();

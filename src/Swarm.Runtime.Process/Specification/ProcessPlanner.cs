@@ -58,8 +58,6 @@ internal static partial class ProcessPlanner
         && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
 
     /// <summary>Creates the plan.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="options">The options.</param>
     /// <param name="own">The user of its service. Null if the task has no such user.</param>
     /// <exception cref="TaskControllerException">The task cannot run on this node. The message contains the reason.</exception>
     public static ProcessPlan Plan(ClusterTask task, ProcessExecutorOptions options, UserAccount? own)
@@ -104,7 +102,6 @@ internal static partial class ProcessPlanner
 
     /// <summary>Finds the user that runs a task.</summary>
     /// <param name="text">The user of the specification. Empty uses the default user of the options.</param>
-    /// <param name="options">The options.</param>
     /// <returns>The user, or null for the user of this program.</returns>
     /// <exception cref="TaskControllerException">The user does not exist, or this program cannot start processes as this user.</exception>
     public static UserAccount? ResolveUser(string text, ProcessExecutorOptions options)

@@ -91,7 +91,6 @@ internal sealed class ServiceUsers
     /// Reserves the user of a task with cluster volumes. A new volume belongs to the first service that uses it. Other services that use the
     /// volume later get the same user, because its files stay.
     /// </summary>
-    /// <param name="task">The task.</param>
     /// <param name="volumes">The paths of the volumes.</param>
     /// <param name="cancellationToken">Cancels the call. It has no effect while the storage does not respond.</param>
     /// <returns>The user. Null if a volume has files of other users, for example of <c>nobody</c>.</returns>

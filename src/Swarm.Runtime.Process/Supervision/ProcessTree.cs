@@ -35,7 +35,6 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
     }
 
     /// <summary>Finds the running processes of the task in a scan, without its supervisor. Does not use the cgroup.</summary>
-    /// <param name="scan">The scan.</param>
     /// <param name="supervisor">The process id of the supervisor. 0 if another process may have reused this id.</param>
     public List<ProcessEntry> Find(ProcessScan scan, int supervisor)
     {

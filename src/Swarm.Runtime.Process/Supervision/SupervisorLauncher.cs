@@ -12,11 +12,9 @@ internal static class SupervisorLauncher
     private const int AppendTo = Linux.O_RDWR | Linux.O_CREAT | Linux.O_APPEND;
 
     /// <summary>Starts the supervisor, stores its identity, and then lets it start the command.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="plan">The process to start.</param>
     /// <param name="record">The stored record of the task.</param>
     /// <param name="directory">The task's directory.</param>
-    /// <param name="options">The options.</param>
     /// <param name="network">The network of the task. Null for the network of the machine.</param>
     /// <param name="onStarted">Called before the command starts, with the new record and a descriptor of the supervisor.</param>
     /// <exception cref="IOException">The start failed. No process runs.</exception>

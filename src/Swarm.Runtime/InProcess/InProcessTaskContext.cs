@@ -69,11 +69,9 @@ public class InProcessTaskContext
     public virtual TimeProvider Time { get; }
 
     /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
-    /// <param name="text">The text.</param>
     public virtual void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
-    /// <param name="text">The text.</param>
     public virtual void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>

@@ -14,7 +14,6 @@ public static class ReservedResources
     public const string VariablePrefix = "DOCKER_RESOURCE_";
 
     /// <summary>Gets the resources as environment variables, so that the program of the task can use them.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>
     /// One variable for each kind, sorted by name: <c>DOCKER_RESOURCE_GPU=GPU-1,GPU-2</c> for resources with names, and
     /// <c>DOCKER_RESOURCE_SSD=2</c> for counted resources.
@@ -37,7 +36,6 @@ public static class ReservedResources
     }
 
     /// <summary>Gets the names of the resources that have a name.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The names in the order in which the node lists them.</returns>
     public static IEnumerable<string> GetNames(ClusterTask task)
     {

@@ -8,7 +8,6 @@ namespace Swarm.Runtime;
 public static class TaskReferences
 {
     /// <summary>Gets the secrets that the task uses, in the order of its specification.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="dependencies">The secrets and configs of the node.</param>
     /// <returns>The secrets. Do not change them.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the secrets, or does not have it
@@ -17,7 +16,6 @@ public static class TaskReferences
         Referenced(task, ResourceType.Secret).Select(id => dependencies.GetSecret(id) ?? throw Missing("secret", id));
 
     /// <summary>Gets the configs that the task uses, in the order of its specification.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="dependencies">The secrets and configs of the node.</param>
     /// <returns>The configs. Do not change them.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the configs, or does not have it

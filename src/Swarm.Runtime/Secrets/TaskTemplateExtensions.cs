@@ -10,7 +10,6 @@ public static class TaskTemplateExtensions
 {
     /// <summary>Expands a text. A template with an error ends the task.</summary>
     /// <param name="template">The template context.</param>
-    /// <param name="text">The text.</param>
     /// <param name="what">The name of the value for error messages, for example "environment variable X".</param>
     /// <returns>The text with the values of the task.</returns>
     /// <exception cref="TaskControllerException">The template is invalid or not supported.</exception>

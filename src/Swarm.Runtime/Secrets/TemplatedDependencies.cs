@@ -13,7 +13,6 @@ namespace Swarm.Runtime.Internal;
 /// does not change.
 /// </summary>
 /// <param name="source">The secrets and configs of the node.</param>
-/// <param name="task">The task.</param>
 /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
 /// <param name="node">The host name and platform of the node. Null if unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -20,7 +20,6 @@ public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKi
     internal static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
 
     /// <summary>Converts the end of a controller call to a result. Unknown exceptions are permanent failures.</summary>
-    /// <param name="operation">The operation.</param>
     /// <param name="error">The exception of the call. Null if the call succeeded.</param>
     /// <returns>The result.</returns>
     public static TaskOutcome From(TaskOperation operation, Exception? error) =>

@@ -61,7 +61,6 @@ public static class TaskStateMachine
     }
 
     /// <summary>Decides the next operation after an operation ended.</summary>
-    /// <param name="observed">The observed state.</param>
     /// <param name="desired">The current desired state. It may have changed during the operation.</param>
     /// <param name="outcome">The result of the operation.</param>
     public static TaskDecision After(TaskState observed, TaskState desired, in TaskOutcome outcome)

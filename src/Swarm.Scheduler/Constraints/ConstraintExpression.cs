@@ -37,7 +37,6 @@ public sealed class ConstraintExpression
 
     /// <summary>Parses a constraint.</summary>
     /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>
-    /// <returns>The constraint.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the text is not a constraint. The message explains the error.</exception>
     public static ConstraintExpression Parse(string text) =>
         TryParse(text, out ConstraintExpression? expression, out string? error)
@@ -45,7 +44,6 @@ public sealed class ConstraintExpression
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
 
     /// <summary>Parses a list of constraints.</summary>
-    /// <param name="texts">The texts.</param>
     /// <returns>The constraints, in the same order.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: a text is not a constraint. The message contains the text and the error.
@@ -53,8 +51,6 @@ public sealed class ConstraintExpression
     public static IReadOnlyList<ConstraintExpression> ParseAll(IEnumerable<string> texts) => [.. texts.Select(Parse)];
 
     /// <summary>Parses a constraint.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="expression">The constraint.</param>
     /// <param name="error">The error, in one line.</param>
     /// <returns>False if the text is not a constraint.</returns>
     public static bool TryParse(
@@ -75,7 +71,6 @@ public sealed class ConstraintExpression
     }
 
     /// <summary>Checks whether a node meets the constraint. No node meets a constraint with an unknown key.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>True if the node meets the constraint.</returns>
     public bool Matches(Node node)
     {
@@ -92,7 +87,6 @@ public sealed class ConstraintExpression
     /// <summary>
     /// Checks whether a task can stay on its node. The task can stay while the node has not reported the value that the constraint compares.
     /// </summary>
-    /// <param name="node">The node.</param>
     /// <returns>False if the node is known to violate the constraint.</returns>
     public bool Allows(Node node) => Matches(node) || !_attribute.IsKnown(node);
 

@@ -94,7 +94,6 @@ public sealed class NodeInfo
     public int ActiveTasksOf(string serviceId) => _activeByService.GetValueOrDefault(serviceId);
 
     /// <summary>Gets whether a host port is in use. A task uses its ports until it has stopped.</summary>
-    /// <param name="protocol">The protocol.</param>
     /// <param name="port">The port on the host.</param>
     /// <returns>True if a task on the node uses the port.</returns>
     public bool IsHostPortTaken(PortConfig.Types.Protocol protocol, uint port) => _hostPorts.ContainsKey((protocol, port));
@@ -106,7 +105,6 @@ public sealed class NodeInfo
 
     /// <summary>Gets whether a task has reserved a named thing of the node. The reservation ends with the work of the task.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
-    /// <param name="name">The name.</param>
     /// <returns>True if a task uses it.</returns>
     public bool IsReserved(string kind, string name) => _generic.IsReserved(kind, name);
 

@@ -59,7 +59,6 @@ public sealed class NodeSet
 
     /// <summary>Finds a node.</summary>
     /// <param name="nodeId">The id of the node.</param>
-    /// <param name="node">The node.</param>
     /// <returns>False if the node does not exist.</returns>
     public bool TryGetNode(string nodeId, [NotNullWhen(true)] out NodeInfo? node) => _nodes.TryGetValue(nodeId, out node) && node.IsKnown;
 

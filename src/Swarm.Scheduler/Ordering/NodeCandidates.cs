@@ -49,7 +49,6 @@ internal interface ICandidates
     NodeInfo? Take();
 
     /// <summary>Returns the node that was taken last, because it can get more tasks of the group.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="hasNewTask">Whether the node received a task. Otherwise its free resources did not change.</param>
     void Return(NodeInfo node, bool hasNewTask);
 }

@@ -8,7 +8,6 @@ public interface IObjectReader
 {
     /// <summary>Gets the object with an id.</summary>
     /// <typeparam name="T">The kind of object.</typeparam>
-    /// <param name="id">The id.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     T? Get<T>(string id)
         where T : class, IStoreObject;

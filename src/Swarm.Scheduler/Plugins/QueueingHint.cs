@@ -27,7 +27,6 @@ public sealed class QueueingHint
 
     /// <summary>Selects changes of nodes and their free resources. The task is tried again if a changed node is now suitable.</summary>
     /// <param name="changes">The kinds of changes.</param>
-    /// <returns>The hint.</returns>
     public static QueueingHint ForNodes(NodeChangeKinds changes) => new(changes, null, null);
 
     /// <summary>Selects changes of other objects, for example services or volumes. The task is tried again on all nodes.</summary>
@@ -36,7 +35,6 @@ public sealed class QueueingHint
     /// Gets a waiting task, the object before the change (null for a new object), and the object after the change (null for a removed
     /// object). Returns true if the task must be tried again.
     /// </param>
-    /// <returns>The hint.</returns>
     public static QueueingHint For<T>(Func<ClusterTask, T?, T?, bool> canHelp)
         where T : class, IStoreObject
     {

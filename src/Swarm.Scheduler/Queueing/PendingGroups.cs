@@ -89,7 +89,6 @@ internal sealed class PendingGroups
     }
 
     /// <summary>Lets a group wait, because no node was suitable.</summary>
-    /// <param name="group">The group.</param>
     /// <param name="isExplained">False if the group still has an old explanation.</param>
     public void SetWaiting(TaskGroup group, bool isExplained = true)
     {

@@ -6,7 +6,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>Pending tasks with the same requirements: the tasks of one service version, or a single task.</summary>
-/// <param name="first">The first task.</param>
 /// <param name="number">The number of the group. It increases with each new group.</param>
 internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<TaskGroup>
 {

@@ -34,7 +34,6 @@ public static class PendingReason
     internal const string SubjectLabel = "swarm.ext.v1.waiting-for";
 
     /// <summary>Sets the reason why a task is pending.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="reason">The value of the label. An empty value removes the label.</param>
     /// <param name="subject">The result of <see cref="SubjectOf"/>.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
@@ -67,7 +66,6 @@ public static class PendingReason
     }
 
     /// <summary>Gets the reason why a task is pending.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The value of the label. Empty if the task is not pending.</returns>
     public static string Of(ClusterTask task)
     {
@@ -85,7 +83,6 @@ public static class PendingReason
     }
 
     /// <summary>Gets the main reason why a task is pending, without the number of nodes.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The reason that most nodes have, for example <c>insufficient-resources</c>. Empty if the task is not pending.</returns>
     public static string MainOf(ClusterTask task)
     {
@@ -95,14 +92,12 @@ public static class PendingReason
     }
 
     /// <summary>Gets whether a task is pending for a reason, on at least one node.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="reason">The reason. Not <see cref="PlacementReason.Other"/>.</param>
     /// <returns>False if the task is not pending, or has only other reasons.</returns>
     public static bool Has(ClusterTask task, PlacementReason reason) =>
         Of(task).Split(',').Any(part => part.StartsWith($"{ToLabelValue(reason)}=", StringComparison.Ordinal));
 
     /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
-    /// <param name="reason">The reason.</param>
     /// <returns>The value. Null for a plugin of the application: then the label contains the name of the plugin.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -15,7 +15,6 @@ internal sealed class BinPackPlugin : IScorePlugin
 
     /// <summary>Rates a node: the percentage of its CPU and memory that is reserved after it got the task.</summary>
     /// <param name="context">The task.</param>
-    /// <param name="node">The node.</param>
     /// <returns>The average of both percentages. 100 for a node that is full.</returns>
     public int Score(PlacementContext context, NodeInfo node)
     {

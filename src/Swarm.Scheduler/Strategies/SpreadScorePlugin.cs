@@ -15,7 +15,6 @@ internal sealed class SpreadScorePlugin : IScorePlugin
 
     /// <summary>Rates a node: 100 divided by the number of tasks that the service would have on it.</summary>
     /// <param name="context">The task.</param>
-    /// <param name="node">The node.</param>
     /// <returns>100 for the first task of the service on the node, then 50, 33, 25 and so on.</returns>
     public int Score(PlacementContext context, NodeInfo node)
     {

@@ -10,7 +10,6 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 namespace Swarm.Scheduler;
 
 /// <summary>Decides which volumes one task can use on one node. Not thread-safe.</summary>
-/// <param name="node">The node.</param>
 /// <param name="getUsers">Gets the tasks that use a volume, by its id.</param>
 /// <param name="getUsedVolumes">Gets the volumes that the tasks of the node use.</param>
 internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<VolumeUser>> getUsers, Func<IEnumerable<Volume>> getUsedVolumes)
@@ -25,7 +24,6 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
     public bool Contains(Volume volume) => _own.ContainsKey(volume.Id);
 
     /// <summary>Explains why the task cannot use a volume on the node.</summary>
-    /// <param name="volume">The volume.</param>
     /// <param name="isReader">Whether the task only reads.</param>
     /// <param name="isShared">Whether several mounts of the task can use this volume, because they request it by name.</param>
     /// <returns>The reason. Null if the task can use it.</returns>

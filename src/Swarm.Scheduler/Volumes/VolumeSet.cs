@@ -99,7 +99,6 @@ internal sealed class VolumeSet
     }
 
     /// <summary>Selects a volume for each request of a task.</summary>
-    /// <param name="requests">The requests.</param>
     /// <param name="node">The node of the task.</param>
     /// <param name="reason">The reason why one of the requests has no volume. Null if all requests have one.</param>
     /// <returns>The volumes, in the order of the requests. Empty if a request has no volume.</returns>

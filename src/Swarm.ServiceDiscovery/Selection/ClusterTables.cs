@@ -39,7 +39,6 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     public IReadOnlyList<Service> Services => [.. _services.Values];
 
     /// <summary>Finds the endpoints of a service.</summary>
-    /// <param name="query">The query.</param>
     /// <param name="serviceId">The id of the service. Null if it does not exist.</param>
     public IReadOnlyList<SwarmEndpoint> Find(EndpointQuery query, out string? serviceId) =>
         _serviceIds.TryGetValue(query.Service, out serviceId) && _tasksOfServices.TryGetValue(serviceId, out var tasks)
@@ -51,7 +50,6 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
 
     /// <summary>Gets why a service has no endpoints, and what to do. Returns it once, until the service has had endpoints again.</summary>
     /// <param name="serviceId">The id of the service.</param>
-    /// <param name="query">The query.</param>
     /// <param name="hasEndpoints">Whether the query has found endpoints.</param>
     /// <returns>Null if there is nothing new to report.</returns>
     public string? TakeProblem(string serviceId, EndpointQuery query, bool hasEndpoints)

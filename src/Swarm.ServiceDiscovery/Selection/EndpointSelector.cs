@@ -16,10 +16,8 @@ namespace Swarm.ServiceDiscovery.Selection;
 /// </list>
 /// A pure function of its input.
 /// </summary>
-/// <param name="service">The service.</param>
 /// <param name="nodes">All nodes, by id.</param>
 /// <param name="isShared">Gets whether the caller can reach the addresses of a network.</param>
-/// <param name="query">The query.</param>
 internal sealed class EndpointSelector(
     Service service,
     IReadOnlyDictionary<string, Node> nodes,

@@ -61,7 +61,6 @@ internal static class PortSelection
 
     /// <summary>Selects a port.</summary>
     /// <param name="ports">The ports that the caller can reach.</param>
-    /// <param name="query">The query.</param>
     /// <returns>The port. Null if there is none.</returns>
     public static PortConfig? Select(IReadOnlyList<PortConfig> ports, EndpointQuery query)
     {

@@ -28,7 +28,6 @@ public sealed class FeedReader : IDisposable
     }
 
     /// <summary>Reads the next item, if there is one.</summary>
-    /// <param name="item">The item.</param>
     /// <returns>True if there was an item.</returns>
     public bool TryRead([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out FeedItem? item)
     {

@@ -154,7 +154,6 @@ internal sealed class LeaderSession
     }
 
     /// <summary>Runs a transaction and adds its changes to the current entry.</summary>
-    /// <param name="update">The transaction.</param>
     /// <param name="random">The random numbers of the transaction.</param>
     /// <param name="command">The command that the transaction belongs to. Null for a controller.</param>
     /// <returns>The number of changes. Null if the transaction must wait for entries in flight. Then nothing was written.</returns>

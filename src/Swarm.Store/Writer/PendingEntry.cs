@@ -35,7 +35,6 @@ internal sealed class PendingEntry(ulong index, StoreRoot before)
     public bool HasChanges => Changes.Count > 0;
 
     /// <summary>Adds the changes of a transaction.</summary>
-    /// <param name="changes">The changes.</param>
     /// <param name="sizes">The size of each change in the entry.</param>
     /// <param name="canJoin">
     /// Whether the changes can be joined with earlier and later changes of the same objects. A new task is written by several controllers,

@@ -71,7 +71,6 @@ internal sealed class WriterCommand<T>(
 }
 
 /// <summary>The reply to a command. It waits until the last entry that it can depend on is committed.</summary>
-/// <param name="Command">The command.</param>
 /// <param name="Rejection">The reason why the command was rejected on Head. Null if the command succeeded.</param>
 /// <param name="HasWrites">Whether the entry contains writes of the command.</param>
 internal readonly record struct PendingReply(WriterCommand Command, Exception? Rejection, bool HasWrites)

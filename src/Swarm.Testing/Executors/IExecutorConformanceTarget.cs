@@ -54,7 +54,6 @@ public interface IExecutorConformanceTarget
     /// <summary>
     /// Observes the work of a task from outside. For example, counts processes, reads a file that the work writes, or queries a daemon.
     /// </summary>
-    /// <param name="task">The task.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The current state of the work.</returns>
     ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken);

@@ -37,7 +37,6 @@ public sealed class FakeJobs
 
     /// <summary>Gets all jobs of a type that were enqueued or set as a schedule, in their order. They stay in this list after they have run.</summary>
     /// <typeparam name="TJob">The type of the jobs.</typeparam>
-    /// <returns>The jobs.</returns>
     public IReadOnlyList<EnqueuedJob<TJob>> GetEnqueued<TJob>()
     {
         var jobs = new List<EnqueuedJob<TJob>>();
@@ -64,7 +63,6 @@ public sealed class FakeJobs
 
     /// <summary>Runs one attempt of a job, with all middleware of the enqueue and of the attempt. The job is not in <see cref="GetEnqueued"/>.</summary>
     /// <typeparam name="TJob">The type that selects the queue.</typeparam>
-    /// <param name="job">The job.</param>
     /// <param name="options">Its options, such as the headers. Default: none.</param>
     /// <param name="cancellationToken">The token of the handler.</param>
     /// <returns>The attempt, with the result. The task has the exception of the handler.</returns>

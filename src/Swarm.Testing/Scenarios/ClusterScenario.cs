@@ -63,7 +63,6 @@ public sealed class ClusterScenario
     public SimulatedCluster Cluster => _cluster;
 
     /// <summary>Runs the complete scenario.</summary>
-    /// <returns>The result.</returns>
     /// <exception cref="InvalidOperationException">
     /// The cluster broke a rule, did not converge or did not become idle. The message names the seed.
     /// </exception>
@@ -431,7 +430,6 @@ public sealed class ClusterScenario
 /// Calls the managers of a simulated cluster. Repeats a call while the cluster has no leader or the outcome of the call is unknown, as a
 /// client should do.
 /// </summary>
-/// <param name="cluster">The cluster.</param>
 /// <param name="count">Counts what happened. The parameter is its name.</param>
 internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> count)
 {
@@ -439,7 +437,6 @@ internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> cou
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Runs a call, and repeats it if necessary.</summary>
-    /// <param name="call">The call.</param>
     /// <param name="findResult">
     /// Finds the result if an earlier attempt with an unknown outcome has succeeded. The parameter is the error of the last attempt, for
     /// example because the name is in use. It returns null if the error has another reason.

@@ -18,7 +18,6 @@ public sealed class SimulatedNetwork : ILinkPolicy
     private readonly SortedSet<string> _isolated = new(StringComparer.Ordinal);
 
     /// <summary>Creates a network without partitions.</summary>
-    /// <param name="loop">The simulation.</param>
     /// <param name="options">The faults of the network. You can change them during the simulation. Null: the defaults.</param>
     public SimulatedNetwork(SimulationLoop loop, SimulatedNetworkOptions? options = null)
     {

@@ -87,7 +87,6 @@ public sealed class TestWorkload
     }
 
     /// <summary>Registers the workload with the executor of a node.</summary>
-    /// <param name="executor">The executor.</param>
     /// <param name="node">The name of the node.</param>
     public void RegisterOn(InProcessExecutor executor, string node)
     {

@@ -61,11 +61,9 @@ internal static class Samples
     }
 
     /// <summary>Creates a task.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="slot">The slot. 0 for a global service.</param>
     /// <param name="node">The number of the node. 0 for none.</param>
     /// <param name="state">The observed state.</param>
-    /// <param name="desired">The desired state.</param>
     /// <param name="age">The order of the tasks of a slot. A higher number is newer.</param>
     /// <param name="error">The error in the status.</param>
     public static ClusterTask Task(

@@ -54,7 +54,6 @@ internal sealed class Tab : IAsyncDisposable
 
     /// <summary>Opens a page.</summary>
     /// <param name="chromium">The browser.</param>
-    /// <param name="address">The address.</param>
     /// <param name="screen">The screen. Default: <see cref="Screens.Laptop"/>.</param>
     /// <param name="isDark">True if the user prefers dark colours.</param>
     public static async Task<Tab> OpenAsync(Chromium chromium, string address, ViewPortOptions? screen = null, bool isDark = false)

@@ -55,5 +55,4 @@ internal readonly record struct VersionedInput(string Key, bool IsUpdate, ulong 
 
 /// <summary>A value with its version. Every update increases the version.</summary>
 /// <param name="Version">The version; 0 before the first update.</param>
-/// <param name="Value">The value.</param>
 internal readonly record struct VersionedValue(ulong Version, long Value);

@@ -24,7 +24,6 @@ internal static class FakeEngines
 
     /// <summary>Starts a node without a cluster that uses an engine.</summary>
     /// <param name="kit">Starts the node.</param>
-    /// <param name="engine">The engine.</param>
     /// <param name="time">The clock of the API. Null: the system clock.</param>
     public static Task<EngineApp> StartAsync(EngineKit kit, FakeEngine engine, TimeProvider? time = null) =>
         kit.StartAsync(configure: services =>

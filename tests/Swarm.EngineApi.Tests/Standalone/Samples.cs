@@ -34,8 +34,6 @@ internal static class Samples
 
     /// <summary>Creates the response to an inspect request.</summary>
     /// <param name="id">The start of the id. It gets 64 characters.</param>
-    /// <param name="name">The name.</param>
-    /// <param name="state">The state.</param>
     /// <param name="host">The JSON text of the part HostConfig.</param>
     /// <param name="labels">The JSON text of the labels.</param>
     public static JsonObject Inspect(string id, string name, string state = "running", string host = "{}", string labels = "{}") =>

@@ -66,7 +66,6 @@ internal sealed class EngineApp : IAsyncDisposable
         SendAsync(HttpMethod.Post, path, json, contentType);
 
     /// <summary>Sends a request.</summary>
-    /// <param name="method">The method.</param>
     /// <param name="path">The path and the query.</param>
     /// <param name="body">The body. Null if there is none.</param>
     /// <param name="contentType">The content type of the body. Empty if the request has none.</param>

@@ -25,7 +25,6 @@ public sealed class EngineCluster : IAsyncLifetime
 
     /// <summary>Waits until the state of a cluster matches a condition.</summary>
     /// <param name="manager">A manager of the cluster.</param>
-    /// <param name="condition">The condition.</param>
     internal static async Task WaitAsync(EngineApp manager, Func<StoreView, bool> condition)
     {
         using var limit = new CancellationTokenSource(TestLimits.Hang);

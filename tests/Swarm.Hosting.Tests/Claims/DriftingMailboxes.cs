@@ -4,7 +4,6 @@ using Swarm.Core;
 namespace Swarm.Hosting.Tests.Claims;
 
 /// <summary>Gives the mailboxes of a simulated host a clock that is too fast or too slow.</summary>
-/// <param name="host">The host.</param>
 /// <param name="speed">The speed of the clock. 1 is correct.</param>
 internal sealed class DriftingMailboxes(IMailboxFactory host, double speed) : IMailboxFactory
 {

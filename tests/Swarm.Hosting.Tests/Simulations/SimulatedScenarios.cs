@@ -6,7 +6,6 @@ using System.Globalization;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Runs many <see cref="Scenario"/>s at the same time, one on each CPU.</summary>
-/// <param name="seeds">The seeds.</param>
 /// <param name="create">Creates the scenario of a seed.</param>
 /// <param name="report">Receives the progress and each failure, one call at a time.</param>
 internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> create, Action<string> report)

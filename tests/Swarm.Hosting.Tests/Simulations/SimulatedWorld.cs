@@ -80,7 +80,6 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
             .MaxBy(static m => m.Node.Manager!.Writer.LeadingTerm);
 
     /// <summary>Starts the program of a machine that is off. It does not wait for <see cref="SimulatedMachine.Started"/>.</summary>
-    /// <param name="machine">The machine.</param>
     /// <param name="configure">Changes the options of this start only.</param>
     public void Start(TMachine machine, Action<SwarmNodeOptions>? configure = null)
     {
@@ -271,7 +270,6 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     protected void EndOldConnections(TMachine machine) => _connections.Crash(machine.Name);
 
     /// <summary>Starts a process on a machine, and returns what a node in it depends on.</summary>
-    /// <param name="machine">The machine.</param>
     /// <param name="executors">Creates the executors. Null: the program adds them.</param>
     /// <param name="identity">Replaces the store of the directory.</param>
     /// <param name="tasks">Replaces the store of the directory.</param>

@@ -12,7 +12,6 @@ internal sealed class Member
     private SnapshotMetadata _snapshot;
 
     /// <summary>Creates a member of a new group. Without members in the configuration, it can be added to a group later.</summary>
-    /// <param name="options">The options.</param>
     /// <param name="members">The first configuration.</param>
     /// <param name="states">The content of each snapshot of all members: all entries up to the snapshot.</param>
     internal Member(RaftOptions options, ConfState members, Dictionary<ulong, LogEntry[]> states)

@@ -95,7 +95,6 @@ internal sealed class HistoryCluster : IDisposable
     public string NewName(string prefix) => $"{prefix}-{++_names}";
 
     /// <summary>Runs a call. Repeats it while no manager leads.</summary>
-    /// <param name="call">The call.</param>
     /// <param name="allowed">
     /// The errors that are a correct response, for example because a fault or an earlier attempt has changed the object. With another
     /// error, the test fails.

@@ -13,7 +13,6 @@ internal static class NameClient
 
     /// <summary>Resolves a name to IPv4 addresses.</summary>
     /// <param name="from">The network namespace of the client.</param>
-    /// <param name="name">The name.</param>
     /// <param name="server">The address of the DNS server. Default: the server in the namespace of each task.</param>
     public static async Task<IReadOnlyList<IPAddress>> ResolveAsync(NetworkNamespace from, string name, IPAddress? server = null)
     {

@@ -113,7 +113,6 @@ public sealed class PrivateEngine : IAsyncDisposable
     /// Connects the networks of two engines with a cable. Both get an address. Without it, an engine has no connection to other machines.
     /// </summary>
     /// <param name="address">The address of this engine, for example <c>10.99.0.1/24</c>.</param>
-    /// <param name="other">The other engine.</param>
     /// <param name="otherAddress">The address of the other engine.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task ConnectAsync(string address, PrivateEngine other, string otherAddress, CancellationToken cancellationToken = default)

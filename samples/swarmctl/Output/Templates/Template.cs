@@ -46,7 +46,6 @@ internal sealed partial class Template : GoTemplate
 
     /// <summary>Parses a template.</summary>
     /// <param name="text">The template. The two characters <c>\t</c> mean a tab, and <c>\n</c> a line break.</param>
-    /// <returns>The template.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the template is invalid. The message contains the reason.</exception>
     public static Template Parse(string text)
     {
@@ -64,8 +63,6 @@ internal sealed partial class Template : GoTemplate
     }
 
     /// <summary>Creates an error about a template.</summary>
-    /// <param name="reason">The reason.</param>
-    /// <returns>The exception.</returns>
     public static SwarmException Invalid(string reason) => new(SwarmErrorCode.InvalidArgument, "the template is invalid: " + reason);
 
     /// <summary>Writes an object with this template.</summary>

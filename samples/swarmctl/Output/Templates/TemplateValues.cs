@@ -63,7 +63,6 @@ internal static class TemplateValues
     }
 
     /// <summary>Formats a value for people.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>The text; empty if the value is not set.</returns>
     public static string Format(object? value) =>
         value switch
@@ -83,7 +82,6 @@ internal static class TemplateValues
         };
 
     /// <summary>Formats a value as JSON in one line.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>The JSON text.</returns>
     public static string ToJson(object? value) =>
         value switch
@@ -98,7 +96,6 @@ internal static class TemplateValues
         };
 
     /// <summary>Gets whether a value is set: not empty, not false and not 0.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>True if it is set.</returns>
     public static bool IsTrue(object? value) =>
         value switch
@@ -198,7 +195,6 @@ internal sealed class TableRow(IReadOnlyList<string> headings, IReadOnlyList<str
 
     /// <summary>Gets the value of a column.</summary>
     /// <param name="name">The name, in any case.</param>
-    /// <param name="value">The value.</param>
     /// <returns>False if the table does not have this column.</returns>
     public bool TryGet(string name, [NotNullWhen(true)] out string? value)
     {

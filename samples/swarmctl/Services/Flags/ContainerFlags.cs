@@ -75,7 +75,6 @@ internal sealed class ContainerFlags
 
     /// <summary>Changes a container as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="container">The container.</param>
     /// <param name="builder">The builder that changes this container.</param>
     public void Apply(ParseResult result, ContainerSpec container, ContainerBuilder builder)
     {

@@ -29,7 +29,6 @@ internal static class ImageArguments
         ];
 
     /// <summary>Converts the arguments of a command line to flags.</summary>
-    /// <param name="root">The root command.</param>
     /// <param name="words">The words after the name of the program.</param>
     /// <returns>The same words, or words without these arguments.</returns>
     public static string[] ToFlags(RootCommand root, string[] words)

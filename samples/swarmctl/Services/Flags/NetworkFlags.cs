@@ -48,7 +48,6 @@ internal sealed class NetworkFlags
 
     /// <summary>Changes the networks of a task as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The task spec.</param>
     /// <param name="ids">The result of <see cref="ResolveAsync"/>.</param>
     /// <exception cref="Swarm.Core.SwarmException">The service does not use a removed network.</exception>
     public void Apply(ParseResult result, TaskSpec spec, IReadOnlyDictionary<string, string> ids)

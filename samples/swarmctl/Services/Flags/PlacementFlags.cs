@@ -69,7 +69,6 @@ internal sealed class PlacementFlags
 
     /// <summary>Changes the placement of a task as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The task spec.</param>
     public void Apply(ParseResult result, TaskSpec spec)
     {
         if (result.IsSet(Constraint.Replace) || Constraint.Edits.Any(result.IsSet))

@@ -64,7 +64,6 @@ internal sealed class ResourceFlags
 
     /// <summary>Changes the resources of a task as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The task spec.</param>
     public void Apply(ParseResult result, TaskSpec spec)
     {
         if (!All.Concat(Edits).Any(result.IsSet))

@@ -10,7 +10,6 @@ namespace Swarm.Samples.Swarmctl;
 /// Converts flags to a service spec, without a connection to the cluster. The spec contains the names of secrets, configs and networks. The
 /// client replaces them by ids.
 /// </summary>
-/// <param name="flags">The flags.</param>
 /// <param name="result">The parsed command line.</param>
 internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 {
@@ -23,7 +22,6 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     public IReadOnlySet<string> RemovedIds { get; init; } = new HashSet<string>(StringComparer.Ordinal);
 
     /// <summary>Creates a new spec.</summary>
-    /// <returns>The spec.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A flag is missing, or two flags exclude each other.</exception>
     public ServiceSpec Create()
     {
@@ -51,7 +49,6 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     }
 
     /// <summary>Changes a spec as the flags say. Fields without a flag keep their values.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="Swarm.Core.SwarmException">Two flags exclude each other, or the service does not support a flag.</exception>
     public void Apply(ServiceSpec spec)
     {

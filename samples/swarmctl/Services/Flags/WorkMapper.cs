@@ -8,7 +8,6 @@ using Option = System.CommandLine.Option;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Converts flags to the container or the process of a task.</summary>
-/// <param name="flags">The flags.</param>
 /// <param name="result">The parsed command line.</param>
 /// <param name="removedIds">The ids of the secrets and configs that a process no longer uses. Containers refer to them by name.</param>
 internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOnlySet<string> removedIds)

@@ -41,7 +41,6 @@ internal sealed class GossipCipher : IDisposable
     }
 
     /// <summary>Encrypts a packet.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
     public byte[] EncryptPacket(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
     {
@@ -55,7 +54,6 @@ internal sealed class GossipCipher : IDisposable
     public byte[]? DecryptPacket(ReadOnlySpan<byte> packet) => Decrypt(packet, []);
 
     /// <summary>Encrypts the content of a stream.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
     /// <returns>The header and the encrypted message.</returns>
     public byte[] EncryptStream(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
@@ -80,7 +78,6 @@ internal sealed class GossipCipher : IDisposable
 
     /// <summary>Decrypts the content of a stream.</summary>
     /// <param name="header">The first <see cref="HeaderBytes"/> bytes.</param>
-    /// <param name="content">The content.</param>
     /// <returns>The message. Null if the stream is damaged, or encrypted with another key.</returns>
     public byte[]? DecryptStream(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content) => Decrypt(content, header);
 

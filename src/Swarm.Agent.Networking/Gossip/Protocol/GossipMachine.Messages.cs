@@ -17,7 +17,6 @@ internal sealed partial class GossipMachine
     /// <summary>Processes a packet.</summary>
     /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
     /// <param name="from">The address of the sender.</param>
-    /// <param name="now">The current time.</param>
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
         Step(now, () =>
@@ -27,7 +26,6 @@ internal sealed partial class GossipMachine
 
     /// <summary>Processes the message of a connection that another member opened.</summary>
     /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The response to encrypt and send. Null: close the connection without a response.</returns>
     public ReadOnlyMemory<byte>? OnStream(ReadOnlyMemory<byte> message, DateTimeOffset now)
     {
@@ -69,7 +67,6 @@ internal sealed partial class GossipMachine
     /// <param name="response">
     /// The decrypted response. Empty if no response was expected and the message was sent. Null if the connection failed.
     /// </param>
-    /// <param name="now">The current time.</param>
     public void OnConnectionEnded(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
         {
             if (!_connections.Remove(id, out Connection? connection) || response is not { IsEmpty: false } message)

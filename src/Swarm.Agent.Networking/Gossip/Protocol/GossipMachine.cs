@@ -94,7 +94,6 @@ internal sealed partial class GossipMachine
     /// </summary>
     /// <param name="networks">The ids of the networks.</param>
     /// <param name="entries">The entries. Entries of other networks are ignored.</param>
-    /// <param name="now">The current time.</param>
     public void SetContent(IReadOnlyCollection<string> networks, IReadOnlyCollection<GossipEntry> entries, DateTimeOffset now)
     {
         Step(now, () => Synchronize(_database.SetContent(networks, entries)));
@@ -245,8 +244,6 @@ internal sealed partial class GossipMachine
 }
 
 /// <summary>Another member, as this member sees it. Immutable.</summary>
-/// <param name="Name">The name.</param>
-/// <param name="Address">The address.</param>
 /// <param name="IsReachable">Whether the member responds. If not, its entries are hidden.</param>
 /// <param name="IsSuspected">Whether any member suspects it. It can still respond.</param>
 internal sealed record GossipMember(string Name, IPEndPoint Address, bool IsReachable, bool IsSuspected);

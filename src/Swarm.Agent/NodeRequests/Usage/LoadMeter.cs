@@ -12,7 +12,6 @@ namespace Swarm.Agent.Requests;
 /// <param name="metrics">The metrics of the application by name, each with the mailbox that calls it. So a metric can block.</param>
 /// <param name="usage">Measures the CPU time and the memory of tasks.</param>
 /// <param name="getRunning">Gets the running tasks of the node.</param>
-/// <param name="time">The clock.</param>
 internal sealed class LoadMeter(
     IReadOnlyDictionary<string, (ApplicationMetric Metric, Mailbox Mailbox)> metrics,
     UsageReporter usage,

@@ -45,7 +45,6 @@ internal static class MetricsEndpoint
     }
 
     /// <summary>Adds the samples of a metric.</summary>
-    /// <param name="page">The page.</param>
     /// <param name="metric">A name. It can have labels that the samples must have: <c>jobs{queue="mail"}</c>.</param>
     /// <returns>The sum: null without a sample, NaN with an invalid sample, or the first negative sample. And whether the metric is a counter.</returns>
     public static (double? Sum, bool IsCounter) Find(string page, string metric)

@@ -11,7 +11,6 @@ namespace Swarm.Agent.Assignments;
 /// SECRET.TASK. Thread-safe.
 /// </summary>
 /// <param name="node">The secrets and configs of the node.</param>
-/// <param name="taskId">The task.</param>
 internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : ITaskDependencies
 {
     public ITaskNetworks Networks => node.Networks;

@@ -5,7 +5,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>A network that nodes could not join for a check.</summary>
-/// <param name="Network">The network.</param>
 /// <param name="Reason">
 /// The reason of the managers, for example <c>network front has no free address. Remove tasks from this network</c>.
 /// </param>
@@ -72,9 +71,7 @@ internal static class NetworkCheckRounds
 }
 
 /// <summary>The results of the checks on one node.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="Error">Why the node did not complete its checks. Empty if it did.</param>
-/// <param name="Results">The results.</param>
 internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<NetworkCheckResult> Results)
 {
     /// <summary>Gets the name of the node that people use.</summary>

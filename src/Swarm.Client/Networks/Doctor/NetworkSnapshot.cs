@@ -8,7 +8,6 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>The owner of an address in a network: a task, or the balancer of a node.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="Task">The task. Null for a balancer.</param>
 /// <param name="IsEncrypted">Whether the network encrypts traffic between nodes.</param>
 internal sealed record AddressOwner(Node Node, ClusterTask? Task, bool IsEncrypted = false);

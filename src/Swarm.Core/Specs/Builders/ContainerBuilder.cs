@@ -243,7 +243,6 @@ public sealed class ContainerBuilder
 
     /// <summary>Sets a kernel setting of the containers.</summary>
     /// <param name="name">The name, for example <c>net.core.somaxconn</c>.</param>
-    /// <param name="value">The value.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Sysctl(string name, string value) => Change(spec => spec.Sysctls[name] = value);
 
@@ -303,7 +302,6 @@ public sealed class ContainerBuilder
     public ContainerBuilder NoHealthCheck() => Change(static spec => spec.Healthcheck = new HealthConfig { Test = { NoTest } });
 
     /// <summary>Sets the credentials with which the nodes pull the image.</summary>
-    /// <param name="credentials">The credentials.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Registry(RegistryCredentials credentials)
     {

@@ -10,7 +10,6 @@ internal static class GenericWork
 {
     /// <summary>Changes the payload of a task. A task of another kind gets a new payload.</summary>
     /// <typeparam name="T">The type of the payload.</typeparam>
-    /// <param name="task">The task spec.</param>
     /// <param name="kind">The kind of the task.</param>
     /// <param name="change">Changes the payload in place.</param>
     public static void Change<T>(TaskSpec task, string kind, Action<T> change)
@@ -25,7 +24,6 @@ internal static class GenericWork
     }
 
     /// <summary>Gives a generic task access to a secret or config.</summary>
-    /// <param name="task">The task spec.</param>
     /// <param name="type">The type of the object.</param>
     /// <param name="name">The name or id of the object.</param>
     public static void AddReference(TaskSpec task, ResourceType type, string name)

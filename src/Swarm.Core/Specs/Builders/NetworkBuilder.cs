@@ -22,7 +22,6 @@ public sealed class NetworkBuilder
     public NetworkBuilder(NetworkSpec spec) => _spec = spec;
 
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
-    /// <param name="builder">The builder.</param>
     public static implicit operator NetworkSpec(NetworkBuilder builder) => builder.Build();
 
     /// <summary>Creates a network that connects tasks on all nodes.</summary>

@@ -18,13 +18,11 @@ public sealed partial class ServiceBuilder
     private readonly ServiceSpec _spec;
 
     /// <summary>Creates a builder that changes a spec in place. <see cref="From"/> changes a copy instead.</summary>
-    /// <param name="spec">The spec.</param>
     public ServiceBuilder(ServiceSpec spec) => _spec = spec ?? throw new ArgumentNullException(nameof(spec));
 
     private TaskSpec TaskSpec => _spec.Task ??= new TaskSpec();
 
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
-    /// <param name="builder">The builder.</param>
     public static implicit operator ServiceSpec(ServiceBuilder builder) => builder.Build();
 
     /// <summary>Creates a service with a fixed number of tasks.</summary>

@@ -18,7 +18,6 @@ public sealed class VolumeBuilder
     internal VolumeBuilder(VolumeSpec spec) => _spec = spec;
 
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
-    /// <param name="builder">The builder.</param>
     public static implicit operator VolumeSpec(VolumeBuilder builder) => builder.Build();
 
     /// <summary>Creates a volume. A storage plugin provides it, and tasks on all nodes with this plugin can use it.</summary>

@@ -40,7 +40,6 @@ public sealed class WorkBuilder
 
     /// <summary>Sets a value in the configuration of the work. It overrides the configuration of the application.</summary>
     /// <param name="name">The name of the value, for example <c>Queue:Name</c>.</param>
-    /// <param name="value">The value.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder Setting(string name, string value)
     {

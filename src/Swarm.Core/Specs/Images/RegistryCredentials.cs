@@ -31,7 +31,6 @@ public sealed record RegistryCredentials
 
     /// <summary>Decodes credentials from the spec of a service.</summary>
     /// <param name="text">JSON in base64, with the standard or the URL alphabet.</param>
-    /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the text has another format. The message does not contain it.
     /// </exception>

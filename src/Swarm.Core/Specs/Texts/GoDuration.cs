@@ -36,7 +36,6 @@ public static class GoDuration
 
     /// <summary>Parses a duration.</summary>
     /// <param name="text">An optional sign, then numbers with units, for example "1h30m" or "-1.5s". "0" needs no unit.</param>
-    /// <param name="duration">The duration.</param>
     /// <returns>False if the text is not a duration.</returns>
     public static bool TryParse(string text, out TimeSpan duration)
     {
@@ -70,7 +69,6 @@ public static class GoDuration
     }
 
     /// <summary>Formats a duration with its largest unit and all smaller units down to seconds.</summary>
-    /// <param name="duration">The duration.</param>
     /// <returns>The text, for example 2160h0m0s.</returns>
     public static string Format(TimeSpan duration)
     {

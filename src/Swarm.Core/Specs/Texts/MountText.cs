@@ -9,7 +9,6 @@ internal static class MountText
 {
     /// <summary>Parses a mount.</summary>
     /// <param name="text">The fields as KEY=VALUE, separated by commas. Quotes protect a comma in a field.</param>
-    /// <returns>The mount.</returns>
     public static Mount Parse(string text)
     {
         var mount = new Mount { Type = Mount.Types.Type.Volume };

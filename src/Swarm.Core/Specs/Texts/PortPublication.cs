@@ -13,7 +13,6 @@ public sealed record PortPublication(PortConfig Port, PublishOptions Options)
     /// <summary>Removes all publications of a target port from a service.</summary>
     /// <param name="spec">The spec of the service. It changes.</param>
     /// <param name="targetPort">The port of the tasks.</param>
-    /// <param name="protocol">The protocol.</param>
     /// <returns>False if the service does not publish this port.</returns>
     public static bool Remove(ServiceSpec spec, uint targetPort, PortConfig.Types.Protocol protocol)
     {

@@ -11,7 +11,6 @@ internal static class PortText
     /// <param name="text">
     /// Ports, separated by commas. If fields are separated by commas instead of semicolons, as in Docker, the text is one port.
     /// </param>
-    /// <returns>The ports.</returns>
     /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
     public static IReadOnlyList<PortConfig> ParseAll(string text)
     {
@@ -23,7 +22,6 @@ internal static class PortText
 
     /// <summary>Parses a port.</summary>
     /// <param name="text">One port. Its fields are separated by commas or semicolons.</param>
-    /// <returns>The port.</returns>
     /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
     public static PortConfig Parse(string text)
     {

@@ -46,7 +46,6 @@ internal static class SecurityText
     }
 
     /// <summary>Gets the security options of a container as texts.</summary>
-    /// <param name="spec">The container.</param>
     /// <returns>The options that differ from the defaults. The text of a seccomp profile is replaced by its size.</returns>
     public static IEnumerable<string> Format(ContainerSpec spec)
     {

@@ -118,7 +118,6 @@ public static partial class SpecText
     /// <summary>Splits a command line into words, with the quotes and comments of a shell. Nothing else has a meaning.</summary>
     /// <remarks>As in Docker, a backslash outside single quotes protects the next character, and is always removed.</remarks>
     /// <param name="text">The command line.</param>
-    /// <returns>The words.</returns>
     /// <exception cref="SwarmException">InvalidArgument: a closing quote is missing.</exception>
     public static IReadOnlyList<string> SplitWords(string text)
     {

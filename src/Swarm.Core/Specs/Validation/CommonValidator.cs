@@ -19,7 +19,6 @@ internal static class CommonValidator
     private const int MaxSpecBytes = 256 * 1024;
 
     /// <summary>Rejects a spec that is too large for a log entry.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="kind">The kind of the object, for the error message.</param>
     public static void SpecSize(IMessage spec, string kind)
     {
@@ -67,7 +66,6 @@ internal static class CommonValidator
     }
 
     /// <summary>Rejects a number that is not a value of its enum.</summary>
-    /// <param name="value">The value.</param>
     /// <param name="what">The name of the value, for the error message.</param>
     public static void Known<T>(T value, string what)
         where T : struct, Enum => SpecRules.EnumValue.Require(Enum.IsDefined(value), what, value);

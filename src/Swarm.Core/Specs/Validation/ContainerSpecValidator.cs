@@ -9,7 +9,6 @@ namespace Swarm.Core;
 internal static class ContainerSpecValidator
 {
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="acceptNames">True to accept secrets and configs without ids.</param>
     public static void Validate(ContainerSpec spec, bool acceptNames)
     {

@@ -11,7 +11,6 @@ internal static class ServiceSpecValidator
     private const ulong MaxReplicas = 1_000_000;
 
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="acceptNames">True for a client: accepts secrets and configs without ids, and time zones that this machine lacks.</param>
     /// <exception cref="SwarmException">The spec violates a rule. The message describes the rule.</exception>
     public static void Validate(ServiceSpec? spec, bool acceptNames)

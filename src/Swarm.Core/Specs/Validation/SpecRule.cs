@@ -23,7 +23,6 @@ public sealed record SpecRule(string Id, SwarmErrorCode Code, string Text)
         new(Code, string.Format(CultureInfo.InvariantCulture, Text, arguments)) { Reason = Id, Arguments = arguments.ToArray() };
 
     /// <summary>Throws the error of this rule if a condition is false.</summary>
-    /// <param name="condition">The condition.</param>
     /// <param name="arguments">The arguments of the message.</param>
     /// <exception cref="SwarmException">The condition is false.</exception>
     public void Require(bool condition, params ReadOnlySpan<object?> arguments)

@@ -21,7 +21,6 @@ public static class SpecValidator
     internal const int ConfigBytesLimit = 1000 * 1024;
 
     /// <summary>Validates the spec of a service.</summary>
-    /// <param name="spec">The spec.</param>
     /// <param name="acceptNames">
     /// True to accept secrets and configs that have a name but no id. <c>SwarmClient</c> replaces the names by ids. Managers need the ids.
     /// </param>
@@ -29,7 +28,6 @@ public static class SpecValidator
     public static void Validate(ServiceSpec? spec, bool acceptNames = false) => ServiceSpecValidator.Validate(spec, acceptNames);
 
     /// <summary>Validates the spec of a secret.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(SecretSpec? spec)
     {
@@ -54,7 +52,6 @@ public static class SpecValidator
     }
 
     /// <summary>Validates the spec of a config.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(ConfigSpec? spec)
     {
@@ -67,12 +64,10 @@ public static class SpecValidator
     }
 
     /// <summary>Validates the spec of a network.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(NetworkSpec? spec) => NetworkSpecValidator.Validate(spec);
 
     /// <summary>Validates the spec of a cluster volume.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(VolumeSpec? spec)
     {
@@ -97,7 +92,6 @@ public static class SpecValidator
     }
 
     /// <summary>Validates the spec of a node.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(NodeSpec? spec)
     {
@@ -109,7 +103,6 @@ public static class SpecValidator
     }
 
     /// <summary>Validates the spec of a cluster.</summary>
-    /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
     public static void Validate(ClusterSpec? spec)
     {

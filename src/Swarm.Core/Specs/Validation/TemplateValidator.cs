@@ -53,7 +53,6 @@ internal static class TemplateValidator
     }
 
     /// <summary>Rejects a secret or config with an invalid template.</summary>
-    /// <param name="data">The data.</param>
     /// <param name="templating">The template language. Null if the data is not a template.</param>
     /// <param name="kind">The kind of the object, for the error message.</param>
     public static void Data(ByteString data, Driver? templating, string kind)

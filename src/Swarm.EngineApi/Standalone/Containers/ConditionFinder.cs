@@ -12,7 +12,6 @@ internal static class ConditionFinder
 {
     /// <summary>Finds the engines for each condition.</summary>
     /// <param name="cluster">The engines.</param>
-    /// <param name="request">The request.</param>
     /// <param name="body">The body. Its references to other objects are changed into names and ids that the engine knows.</param>
     /// <param name="engine">The name of the engine, if the client selected one as in <c>--name node-1/web</c>. Otherwise empty.</param>
     /// <exception cref="EngineApiException">A condition is invalid, or a container does not exist.</exception>

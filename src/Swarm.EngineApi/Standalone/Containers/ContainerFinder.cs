@@ -9,7 +9,6 @@ internal static class ContainerFinder
 {
     /// <summary>Finds a container on an engine that responds.</summary>
     /// <param name="cluster">The engines.</param>
-    /// <param name="request">The request.</param>
     /// <param name="reference">The id or the name, for example <c>web</c> or <c>node-1/web</c>.</param>
     /// <exception cref="EngineApiException">There is no such container, there are several, or its engine is gone.</exception>
     public static async Task<(FoundContainer Container, EngineMember Member)> FindContainerAsync(
@@ -91,9 +90,7 @@ internal static class ContainerFinder
 
 /// <summary>A container and its engine.</summary>
 /// <param name="Address">The address of the engine.</param>
-/// <param name="Engine">The engine.</param>
 /// <param name="IsReady">False if the engine is gone. Then the container can be in another state than its record says.</param>
-/// <param name="Container">The container.</param>
 internal sealed record FoundContainer(string Address, EngineDetails Engine, bool IsReady, ContainerRecord Container)
 {
     /// <summary>Gets the name in the cluster, for example <c>node-1/web</c>.</summary>

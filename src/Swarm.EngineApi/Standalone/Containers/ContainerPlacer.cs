@@ -79,7 +79,6 @@ internal sealed class ContainerPlacer
     /// <summary>Selects an engine, and reserves the resources of the container there.</summary>
     /// <param name="container">The description of the container. Its id identifies the reservation.</param>
     /// <param name="conditions">The conditions of the container.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The decision, with the id of the engine and the reservations of the plugins.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
     public PlacementDecision Place(ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)

@@ -10,7 +10,6 @@ namespace Swarm.EngineApi.Standalone.Containers;
 internal static class PublishedPorts
 {
     /// <summary>Changes a list of ports.</summary>
-    /// <param name="ports">The ports.</param>
     /// <param name="field">The field with the address.</param>
     /// <param name="address">The address of the engine. If it is empty, nothing changes.</param>
     public static void Change(JsonArray ports, string field, string address)

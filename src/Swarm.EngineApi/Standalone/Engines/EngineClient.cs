@@ -103,7 +103,6 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 }
 
 /// <summary>A request to an engine.</summary>
-/// <param name="Method">The method.</param>
 /// <param name="Path">The path and query without a version.</param>
 internal sealed record EngineCall(HttpMethod Method, string Path)
 {
@@ -134,7 +133,6 @@ internal sealed record EngineCall(HttpMethod Method, string Path)
 /// <summary>The complete response of an engine.</summary>
 /// <param name="Status">The HTTP status.</param>
 /// <param name="ContentType">The type of the body. Empty if there is none.</param>
-/// <param name="Body">The body.</param>
 internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemory<byte> Body)
 {
     /// <summary>Gets whether the engine did what the request says.</summary>

@@ -25,7 +25,6 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
     public string Problem { get; private set; } = "";
 
     /// <summary>Decides what to do.</summary>
-    /// <param name="now">The current time.</param>
     /// <param name="delay">The time until the next action. Zero if there is an action now.</param>
     public EngineAction GetNext(DateTimeOffset now, out TimeSpan delay)
     {

@@ -112,7 +112,6 @@ internal sealed class EngineMember : IAsyncDisposable
     public void Suspect() => Change(machine => machine.Suspect(_clock.Now));
 
     /// <summary>Forwards the request of a client to the engine.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="path">The path for the engine, without a version.</param>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
     public async Task ForwardAsync(EngineRequest request, string path)

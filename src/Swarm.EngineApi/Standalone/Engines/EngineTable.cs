@@ -27,7 +27,6 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <param name="address">The address of the engine.</param>
     /// <param name="details">What the engine reports about itself.</param>
     /// <param name="containers">All containers of the engine.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The reason why the engine cannot be part of the cluster. Null if it can.</returns>
     public string? Connect(string address, EngineDetails details, IEnumerable<ContainerRecord> containers, DateTimeOffset now)
     {
@@ -133,7 +132,6 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>
     /// Reserves a name for a container that will be created or renamed. The reservation ends with <see cref="ReleaseName"/>.
     /// </summary>
-    /// <param name="name">The name.</param>
     /// <param name="owner">The container that has the name. Null if another request has reserved it.</param>
     /// <returns>False if the name is in use.</returns>
     public bool TryReserveName(string name, out FoundContainer? owner)
@@ -167,7 +165,6 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>Selects an engine for a new container, and reserves the resources of the container there.</summary>
     /// <param name="container">The description of the container. Its id identifies the reservation.</param>
     /// <param name="conditions">The conditions of the container.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The address of the engine, and the things that placement plugins selected for the container.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
     public (string Address, IReadOnlyList<GenericResource> Reservations) Place(

@@ -222,14 +222,12 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
 }
 
 /// <summary>The successful response of one of several engines.</summary>
-/// <param name="Member">The engine.</param>
 /// <param name="Engine">What the engine reported about itself.</param>
 /// <param name="Json">The body.</param>
 internal sealed record EngineResult(EngineMember Member, EngineDetails Engine, JsonNode Json);
 
 /// <summary>The state of an engine for <c>docker info</c>.</summary>
 /// <param name="Address">The address from the options.</param>
-/// <param name="State">The state.</param>
 /// <param name="Problem">The last problem. Empty if there is none.</param>
 /// <param name="Details">What the engine reported about itself. Null if it has never responded.</param>
 /// <param name="Containers">The states of its containers, for example <c>running</c>.</param>

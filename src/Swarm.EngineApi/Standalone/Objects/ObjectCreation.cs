@@ -23,7 +23,6 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
     private readonly SemaphoreSlim _one = new(1);
 
     /// <summary>Creates an object on a suitable engine.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
     /// <param name="json">The body of the request.</param>
     /// <param name="driverType">The type of the driver in the list of plugins. Empty if each engine has the driver.</param>

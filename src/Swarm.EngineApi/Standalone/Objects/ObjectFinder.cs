@@ -10,7 +10,6 @@ internal static class ObjectFinder
 {
     /// <summary>Finds the object on each engine.</summary>
     /// <param name="cluster">The engines.</param>
-    /// <param name="request">The request.</param>
     /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
     /// <param name="reference">The name or id, for example <c>shop</c> or <c>node-1/bridge</c>.</param>
     /// <returns>The descriptions of the object. None if no engine has it.</returns>
@@ -32,7 +31,6 @@ internal static class ObjectFinder
 
     /// <summary>Finds one object for a change.</summary>
     /// <param name="cluster">The engines.</param>
-    /// <param name="request">The request.</param>
     /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
     /// <param name="reference">The name or id.</param>
     /// <param name="missing">The error if no engine has the object.</param>

@@ -17,7 +17,6 @@ internal static class ClusterInfo
 
     /// <summary>Merges the responses of the engines to <c>GET /info</c>.</summary>
     /// <param name="name">The name of this machine.</param>
-    /// <param name="strategy">The strategy.</param>
     /// <param name="infos">The responses. Fields that have no sum have the value of the first engine.</param>
     /// <param name="engines">The states of all engines.</param>
     public static JsonObject Merge(

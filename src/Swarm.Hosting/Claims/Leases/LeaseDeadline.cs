@@ -5,7 +5,6 @@ namespace Swarm.Hosting;
 /// The time until which one lease is valid. Any thread can compare it with the clock, so the result is also right after a pause of the process.
 /// Like <see cref="LeaseClock"/>, it counts the time for which the machine was suspended. Thread-safe.
 /// </summary>
-/// <param name="time">The clock.</param>
 /// <param name="isAlone">Checks whether no other host could get the claims of the lease. It is then valid at any time.</param>
 internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = null)
 {

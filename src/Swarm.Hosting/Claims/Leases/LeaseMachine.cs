@@ -86,7 +86,6 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     }
 
     /// <summary>Gets the request to send now, or null. It ends with <see cref="OnResponse"/> or <see cref="OnFailure"/>.</summary>
-    /// <param name="now">The current time.</param>
     /// <param name="wantsLease">False if the host must not hold the lease yet, whatever the response says.</param>
     public Renewal? TryStartCall(DateTimeOffset now, bool wantsLease = true)
     {

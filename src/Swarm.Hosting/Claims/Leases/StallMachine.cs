@@ -29,7 +29,6 @@ internal sealed class StallMachine(LeaseTimes times)
     /// <summary>Compares the progress of the host with that at the previous renewal.</summary>
     /// <param name="response">The response to the renewal.</param>
     /// <param name="progress">How far the host has come.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>True if the host must give up its lease now.</returns>
     public bool OnRenewed(RenewLeaseResponse response, HostProgress progress, DateTimeOffset now)
     {

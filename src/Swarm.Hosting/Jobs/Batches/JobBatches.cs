@@ -23,7 +23,6 @@ public class JobBatches
     /// good or was cancelled. <see cref="JobAttempt.BatchResult"/> has their numbers.
     /// </summary>
     /// <typeparam name="TJob">The type that selects the queue of this job. The jobs of the batch can be in any queues.</typeparam>
-    /// <param name="then">The job.</param>
     /// <param name="options">Its options. With an id, a repeated call continues the same batch. Default: none.</param>
     /// <param name="cancellationToken">Ends the wait. The batch can still be stored.</param>
     /// <returns>The result of its enqueue, which also names the batch.</returns>

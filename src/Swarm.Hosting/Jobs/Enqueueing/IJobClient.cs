@@ -27,7 +27,6 @@ public interface IJobClient
 
     /// <summary>Stores many jobs, in their order. This is much faster than to await each of them. It is not one transaction.</summary>
     /// <typeparam name="TJob">The type that selects the queue.</typeparam>
-    /// <param name="jobs">The jobs.</param>
     /// <param name="options">Gets the options of a job. Default: none.</param>
     /// <param name="cancellationToken">Ends the wait. Jobs can still be stored.</param>
     /// <returns>The result for each job.</returns>
@@ -54,8 +53,6 @@ public static class JobClientExtensions
 {
     /// <summary>Stores a job without options.</summary>
     /// <typeparam name="TJob">The type that selects the queue.</typeparam>
-    /// <param name="client">The client.</param>
-    /// <param name="job">The job.</param>
     /// <param name="cancellationToken">Ends the wait. The job can still be stored.</param>
     /// <returns>The result of <see cref="IJobClient.EnqueueAsync"/>.</returns>
     public static Task<EnqueueResult> EnqueueAsync<TJob>(this IJobClient client, TJob job, CancellationToken cancellationToken)

@@ -48,7 +48,6 @@ public sealed class JobReference
 
     /// <summary>Names the job of an enqueue. A job without an id that the cluster no longer has counts as succeeded.</summary>
     /// <param name="result">The result of the enqueue.</param>
-    /// <returns>The reference.</returns>
     public static JobReference FromEnqueueResult(EnqueueResult result)
     {
         ArgumentNullException.ThrowIfNull(result);

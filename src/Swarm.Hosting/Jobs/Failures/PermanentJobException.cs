@@ -15,7 +15,6 @@ public class PermanentJobException : Exception
 
     /// <summary>Creates the exception with its cause.</summary>
     /// <param name="message">The error of the job.</param>
-    /// <param name="innerException">The cause.</param>
     public PermanentJobException(string? message, Exception? innerException)
         : base(message, innerException) { }
 }

@@ -32,12 +32,10 @@ public sealed class JobRate
 
     /// <summary>Creates a rate for each second.</summary>
     /// <param name="count">The number of starts. At least 1.</param>
-    /// <returns>The rate.</returns>
     public static JobRate PerSecond(int count) => new(count, TimeSpan.FromSeconds(1));
 
     /// <summary>Creates a rate for each minute.</summary>
     /// <param name="count">The number of starts. At least 1.</param>
-    /// <returns>The rate.</returns>
     public static JobRate PerMinute(int count) => new(count, TimeSpan.FromMinutes(1));
 
     internal QueueLimits.Types.Rate ToMessage() => new() { Count = (uint)Count, PeriodMs = (long)Math.Ceiling(Period.TotalMilliseconds) };

@@ -5,7 +5,6 @@ namespace Swarm.Hosting;
 public sealed class EnqueueContext
 {
     /// <summary>Creates a context, for example for a unit test.</summary>
-    /// <param name="job">The job.</param>
     /// <param name="queue">The name of its queue.</param>
     /// <param name="options">The options of the caller.</param>
     public EnqueueContext(object job, string queue, EnqueueOptions options)

@@ -23,7 +23,6 @@ public abstract class JobMiddleware
     }
 
     /// <summary>Runs around an attempt. Its exceptions count like those of the handler.</summary>
-    /// <param name="job">The job.</param>
     /// <param name="attempt">The attempt, with the headers.</param>
     /// <param name="next">Calls the next middleware, and then creates and calls the handler.</param>
     /// <param name="cancellationToken">The token of the attempt.</param>

@@ -65,7 +65,6 @@ internal abstract record NodeLifeOutput
     internal sealed record Interrupted(string Reason) : NodeLifeOutput;
 
     /// <summary>Report the result of a call to the user.</summary>
-    /// <param name="Call">The call.</param>
     /// <param name="Error">The error. Null after success.</param>
     internal sealed record CallEnded(UserCall Call, Exception? Error) : NodeLifeOutput;
 

@@ -19,7 +19,6 @@ namespace Swarm.Hosting;
 /// </summary>
 /// <param name="manager">Returns the running manager part. Null if there is none.</param>
 /// <param name="node">Returns the labels with the id and the name of the node.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValuePair<string, object?>[]> node, TimeProvider time)
 {
     /// <summary>Adds the metrics to the meter of a node.</summary>

@@ -21,7 +21,6 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
     /// <summary>
     /// Follows a manager until it stops. Does nothing if nobody collects the metrics or activities of this package when the manager starts.
     /// </summary>
-    /// <param name="manager">The manager.</param>
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="stopping">Cancelled when the manager stops.</param>
     /// <returns>Completes when the manager has stopped.</returns>

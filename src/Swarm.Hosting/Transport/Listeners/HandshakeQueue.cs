@@ -11,7 +11,6 @@ namespace Swarm.Hosting;
 /// </summary>
 /// <param name="slots">The number of handshakes at the same time.</param>
 /// <param name="timeout">The time in which a client must send its first bytes.</param>
-/// <param name="time">The clock.</param>
 internal sealed class HandshakeQueue(int slots, TimeSpan timeout, TimeProvider time)
 {
     /// <summary>

@@ -122,7 +122,6 @@ internal static class ClientRecords
     }
 
     /// <summary>Removes a client and blocks its certificate.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="reference">The name or the id.</param>
     /// <returns>The revoked client.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotFound"/>: there is no such client.</exception>

@@ -32,7 +32,6 @@ internal static class RootRotationWrites
     /// <summary>
     /// Replaces the root certificate with the new one. The join tokens contain the digest of the root certificate, so they change, too.
     /// </summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="finish">The new root. If the cluster has another new root since then, nothing changes.</param>
     /// <param name="workerSecret">The secret of the new join token for workers.</param>
     /// <param name="managerSecret">The secret of the new join token for managers.</param>

@@ -29,7 +29,6 @@ internal static class ClaimPlacement
     }
 
     /// <summary>Gives the first claims of the queue to the hosts with the lowest load.</summary>
-    /// <param name="work">The work.</param>
     /// <param name="hosts">All hosts.</param>
     /// <param name="suspects">The rules for suspects. Null if the work has none.</param>
     /// <param name="random">Selects between equal hosts.</param>
@@ -124,7 +123,6 @@ internal static class ClaimPlacement
     }
 
     /// <summary>Explains why a claim that could start is not in a plan.</summary>
-    /// <param name="work">The work.</param>
     /// <param name="claim">The claim. Null if the limits of their partitions hold up all of them.</param>
     /// <param name="hosts">All hosts.</param>
     /// <param name="suspects">The rules for suspects, if the claim is one.</param>

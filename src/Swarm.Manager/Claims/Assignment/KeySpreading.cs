@@ -63,7 +63,6 @@ internal sealed class KeySpreading
 
     /// <summary>Removes the first planned move.</summary>
     /// <param name="isStopping">False if the claim had another holder meanwhile, so nothing was requested.</param>
-    /// <param name="now">The current time.</param>
     public void OnRequested(bool isStopping, DateTimeOffset now)
     {
         ClaimEntry moved = _planned.Dequeue();

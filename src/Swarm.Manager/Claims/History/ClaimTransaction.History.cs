@@ -44,7 +44,6 @@ internal sealed partial class ClaimTransaction
 
     /// <summary>Ends the running attempt of a job, and adds it to the history. Without one, it adds only the end of the job.</summary>
     /// <param name="claim">The job, with the error of this attempt.</param>
-    /// <param name="outcome">The outcome.</param>
     /// <param name="details">What only the history keeps: the complete error, or the data. Null if there is nothing.</param>
     public void EndRun(Claim claim, Outcome outcome, JobRun? details = null)
     {

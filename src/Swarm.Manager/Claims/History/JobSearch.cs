@@ -15,7 +15,6 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>Finds jobs in one committed state, for one call. It takes turns with the other work of its mailbox. Not thread-safe.</summary>
-/// <param name="state">The state.</param>
 /// <param name="index">Has the ids of the running and the failing jobs. It can be ahead of the state.</param>
 /// <param name="mailbox">The mailbox of the caller.</param>
 /// <param name="cancellationToken">Ends the search.</param>

@@ -16,7 +16,6 @@ namespace Swarm.Manager;
 /// similar to the corruption check of etcd. A single manager checks nothing. Thread-safe.
 /// </summary>
 /// <param name="consensus">The Raft node and its members.</param>
-/// <param name="writer">The store.</param>
 /// <param name="findState">Waits until the store has applied an entry. Returns the state after it, or null if that is no longer known.</param>
 /// <param name="mailbox">Runs the work. Also provides the clock.</param>
 /// <param name="logger">Receives each new problem.</param>

@@ -13,7 +13,6 @@ public static class StoreReplay
     /// <param name="state">The content of the log.</param>
     /// <param name="snapshot">The content of the latest snapshot. Null if there is none.</param>
     /// <param name="rejected">Called for each entry that was ignored, with its index and the reason.</param>
-    /// <returns>The store.</returns>
     /// <exception cref="InvalidDataException">The snapshot is incomplete, or it was not written by a manager.</exception>
     /// <exception cref="Swarm.Core.SwarmException"><see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a rule of
     /// the store.</exception>
@@ -47,7 +46,6 @@ public static class StoreReplay
     }
 
     /// <summary>Reads a store request from a log entry.</summary>
-    /// <param name="entry">The log entry.</param>
     /// <param name="request">The request. Empty if the entry is invalid.</param>
     /// <param name="problem">The reason why the entry is invalid. Empty if it is valid.</param>
     /// <returns>True if the entry is valid.</returns>

@@ -64,7 +64,6 @@ public sealed class SnapshotReader(Stream content)
 
     /// <summary>Reads all objects into a state.</summary>
     /// <param name="index">The index of the last log entry that the snapshot contains.</param>
-    /// <returns>The state.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
     /// <exception cref="Swarm.Core.SwarmException"><see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a rule of
     /// the store.</exception>

@@ -34,7 +34,6 @@ internal sealed class HealthService : Api.Health.HealthBase
 
     /// <summary>Sets the status of a component.</summary>
     /// <param name="part">The name of the component.</param>
-    /// <param name="status">The status.</param>
     public void SetStatus(string part, Serving status) => _parts[part] = () => status;
 
     /// <summary>Sets a function that determines the status of a component at each request.</summary>

@@ -26,13 +26,10 @@ public sealed class ManagerLockedException : Exception
     public ManagerLockedException() { }
 
     /// <summary>Creates the exception with a message.</summary>
-    /// <param name="message">The message.</param>
     public ManagerLockedException(string message)
         : base(message) { }
 
     /// <summary>Creates the exception with a message and a cause.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="innerException">The cause.</param>
     public ManagerLockedException(string message, Exception innerException)
         : base(message, innerException) { }
 

@@ -136,9 +136,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     }
 
     /// <summary>Processes the result of a change.</summary>
-    /// <param name="change">The change.</param>
     /// <param name="isApplied">True if the change is committed.</param>
-    /// <param name="now">The current time.</param>
     public void OnWritten(ManagerChange change, bool isApplied, DateTimeOffset now)
     {
         if (!ReferenceEquals(change, _inFlight))
@@ -477,7 +475,6 @@ internal enum ManagerChangeKind
 }
 
 /// <summary>An output of <see cref="ManagerCountMachine"/>: change a node, then report the result.</summary>
-/// <param name="Kind">The change.</param>
 /// <param name="Node">The node at the time of the decision.</param>
 /// <param name="Reason">The reason, for the log.</param>
 internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string Reason) : MachineOutput

@@ -7,7 +7,6 @@ using Swarm.Core;
 namespace Swarm.Manager.Internal;
 
 /// <summary>The machine and the zone of a manager, or of a node that can become a manager.</summary>
-/// <param name="node">The node.</param>
 /// <param name="address">The address of its manager, as HOST:PORT.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ManagerSite(Node node, string address)

@@ -104,10 +104,8 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
     }
 
     /// <summary>Processes the result of <see cref="RoleOutput.AddVote"/>.</summary>
-    /// <param name="nodeId">The node.</param>
     /// <param name="isVoter">True if the member can vote now. False if it has not received the log yet.</param>
     /// <param name="error">The error. Null after success.</param>
-    /// <param name="now">The current time.</param>
     public void OnVoteAdded(string nodeId, bool isVoter, SwarmException? error, DateTimeOffset now)
     {
         if (!_inProgress.Contains(nodeId))

@@ -13,7 +13,6 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
     private TaskCompletionSource? _ended;
 
     /// <summary>Sends the next message of a queue.</summary>
-    /// <param name="queue">The queue.</param>
     /// <param name="isOrdered">True to wait until the message is sent. False to send the next messages at the same time.</param>
     /// <exception cref="RpcException">The message could not be sent. Only if <paramref name="isOrdered"/> is true.</exception>
     public async Task SendNextAsync(PeerQueue queue, bool isOrdered)

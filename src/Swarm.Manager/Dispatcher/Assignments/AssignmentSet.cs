@@ -14,7 +14,6 @@ namespace Swarm.Manager;
 /// object. The differences are calculated from the latest state when the next message is sent. So a slow node needs at most one mark per
 /// object, regardless of the number of changes. Not thread-safe.
 /// </summary>
-/// <param name="nodeId">The node.</param>
 /// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
 /// <param name="nodes">Receives the secrets and configs that the node uses. Null if they are not needed.</param>
 internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null, DependentNodes? nodes = null)

@@ -44,9 +44,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
 
     /// <summary>Opens the stream of a node, and closes its previous stream. The first message contains all assignments.</summary>
     /// <param name="number">The number of the stream.</param>
-    /// <param name="nodeId">The node.</param>
     /// <param name="view">The state.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="isPaused">Whether the first message must wait for <see cref="Resume"/>.</param>
     public void Open(long number, string nodeId, IStoreReader view, DateTimeOffset now, bool isPaused = false)
     {

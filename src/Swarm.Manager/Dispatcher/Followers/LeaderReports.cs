@@ -58,7 +58,6 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
     /// <summary>Processes the response to a report.</summary>
     /// <param name="leaderIndex">The version of the leader's state.</param>
     /// <param name="ownIndex">The version of this manager's state.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>True if this manager may serve nodes. A manager that stays behind would not send them their new tasks.</returns>
     public bool OnResponse(ulong leaderIndex, ulong ownIndex, DateTimeOffset now)
     {

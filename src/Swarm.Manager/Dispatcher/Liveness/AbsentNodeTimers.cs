@@ -76,10 +76,8 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     }
 
     /// <summary>Starts to watch a node whose manager no longer reports.</summary>
-    /// <param name="nodeId">The node.</param>
     /// <param name="isRestarting">True if the node has announced a restart.</param>
     /// <param name="alive">The latest time at which its manager can have received a heartbeat.</param>
-    /// <param name="now">The current time.</param>
     public void OnManagerLost(string nodeId, bool isRestarting, DateTimeOffset alive, DateTimeOffset now) =>
         _absent.Set(nodeId, isRestarting ? now + heartbeats.GetRestartTime(options.HeartbeatGraceMultiplier) : GetDeadline(alive, now));
 

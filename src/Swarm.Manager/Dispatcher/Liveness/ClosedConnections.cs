@@ -28,9 +28,7 @@ internal sealed class ClosedConnections
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>The connection of a node closed without an announcement.</summary>
-    /// <param name="nodeId">The node.</param>
     /// <param name="mayHaveEnded">False if the node only counts as missing, and is never a result of <see cref="OnTimer"/>.</param>
-    /// <param name="now">The current time.</param>
     public void Add(string nodeId, bool mayHaveEnded, DateTimeOffset now)
     {
         _missing[nodeId] = mayHaveEnded;
@@ -48,7 +46,6 @@ internal sealed class ClosedConnections
 
     /// <summary>Processes the timer if it is due.</summary>
     /// <param name="connectedNodes">The number of nodes with an open session stream.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The nodes whose programs have ended.</returns>
     public IReadOnlyList<string> OnTimer(int connectedNodes, DateTimeOffset now)
     {

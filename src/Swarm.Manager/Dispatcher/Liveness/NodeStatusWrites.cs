@@ -32,7 +32,6 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Adds a status. Call <see cref="PostNext"/> to write it.</summary>
-    /// <param name="nodeId">The node.</param>
     /// <param name="state">The new state.</param>
     /// <param name="message">The reason of the state. Can be empty.</param>
     /// <param name="addr">The new address. Null if it does not change.</param>
@@ -80,7 +79,6 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     /// <param name="write">The number of the write.</param>
     /// <param name="error">The error. Null after success.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="now">The current time.</param>
     public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now)
     {
         if (write != _write)

@@ -32,7 +32,6 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     public static string GetId(string secretId, string taskId) => secretId + "." + taskId;
 
     /// <summary>Gets the ids of the secrets that a task receives. Requests the data of secrets that have a driver.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="dependencies">The secrets and configs in the spec of the task.</param>
     /// <param name="view">The latest state.</param>
     /// <param name="mayRun">Whether the node may have received the task from its last manager. Then an error of the driver does not reject
@@ -77,10 +76,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
 
     /// <summary>Processes the response of a driver.</summary>
     /// <param name="request">The number of the request.</param>
-    /// <param name="data">The data.</param>
     /// <param name="error">The error. Null after success.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The task that can continue. Null if there is none.</returns>
     public ClusterTask? OnResponse(long request, ByteString data, string? error, IStoreReader view, DateTimeOffset now)
     {

@@ -31,7 +31,6 @@ internal sealed class GossipPortWaits(TimeSpan delay)
     /// <param name="stored">The stored node, before the new status is written.</param>
     /// <param name="description">The new description, or null.</param>
     /// <param name="addr">The address of the node.</param>
-    /// <param name="managers">The managers.</param>
     /// <returns>True if the node must wait for its keys.</returns>
     public bool OnSession(Node stored, NodeDescription? description, string addr, IReadOnlyList<WeightedPeer> managers)
     {

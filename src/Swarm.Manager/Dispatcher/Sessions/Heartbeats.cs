@@ -80,9 +80,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
         Period * minPeriods > options.RestartTimeout ? Period * minPeriods : options.RestartTimeout;
 
     /// <summary>Processes a heartbeat.</summary>
-    /// <param name="nodeId">The node.</param>
     /// <param name="isConnected">True if the session stream of the node is open. Otherwise, the heartbeat does not count.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The time until the next heartbeat. It varies, so that nodes do not send heartbeats at the same time.</returns>
     public TimeSpan OnHeartbeat(string nodeId, bool isConnected, DateTimeOffset now)
     {

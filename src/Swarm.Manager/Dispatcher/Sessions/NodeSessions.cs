@@ -54,7 +54,6 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     /// <param name="stream">The number of the stream.</param>
     /// <param name="node">The stored node.</param>
     /// <param name="sessionId">The session to continue. Empty for a new session.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="isNew">True if the session is new.</param>
     /// <exception cref="SwarmException">The node registered too many sessions in a short time. Nothing changes.</exception>
     public NodeSession Open(long stream, Node node, string sessionId, DateTimeOffset now, out bool isNew)

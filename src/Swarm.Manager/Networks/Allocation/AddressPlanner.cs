@@ -63,7 +63,6 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
     }
 
     /// <summary>Chooses one address of each family that the network has.</summary>
-    /// <param name="entry">The network.</param>
     /// <param name="owner">The object that gets the addresses.</param>
     /// <param name="requested">The addresses that a user requested. Other addresses are chosen automatically.</param>
     /// <param name="reserve">The number of addresses that must stay free.</param>
@@ -146,7 +145,6 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
 }
 
 /// <summary>The next step for an object. The default value means that the object needs nothing.</summary>
-/// <param name="Subject">The object.</param>
 /// <param name="Write">Writes the change. Null if nothing changes.</param>
 /// <param name="Shortage">The reason why the object must wait. Null if it has everything.</param>
 /// <param name="Warning">A problem to report. Null if there is none.</param>

@@ -203,7 +203,6 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     public static string ServicesKey(string networkId) => networkId + "/services";
 
     /// <summary>Whether objects that wait with this key can get something. Many tasks can wait, so they are not tried in vain.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="nodes">The number of nodes in the cluster.</param>
     public bool CanHelp(string key, int nodes)
     {

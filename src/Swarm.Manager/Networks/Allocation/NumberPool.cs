@@ -49,7 +49,6 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     public bool IsOwner(UInt128 number, NumberOwner owner) => _owners.TryGetValue(number, out NumberOwner found) && found == owner;
 
     /// <summary>Adds an object that has a number.</summary>
-    /// <param name="number">The number.</param>
     /// <param name="owner">The object.</param>
     /// <param name="createdAt">The creation time, if the object is read at the start of a term. Null for a new number.</param>
     /// <returns>False if another object already owns the number.</returns>

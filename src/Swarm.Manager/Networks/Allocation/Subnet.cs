@@ -10,7 +10,6 @@ namespace Swarm.Manager;
 internal sealed class Subnet
 {
     /// <summary>Creates a range without owners.</summary>
-    /// <param name="range">The range.</param>
     /// <param name="config">Its settings: the part for automatic addresses, the gateway and the reserved addresses.</param>
     public Subnet(AddressRange range, IPAMConfig config)
     {

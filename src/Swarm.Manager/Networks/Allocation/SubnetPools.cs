@@ -66,7 +66,6 @@ internal sealed class SubnetPools
     }
 
     /// <summary>Adds the range of a network.</summary>
-    /// <param name="range">The range.</param>
     /// <param name="createdAt">The creation time of the network, if it is read at the start of a term. Null for a new range.</param>
     public void Add(AddressRange range, DateTimeOffset? createdAt)
     {

@@ -52,7 +52,6 @@ internal sealed class NetworkKeyMachine(TimeSpan interval, TimeSpan retryDelay) 
 
     /// <summary>Processes the result of a write.</summary>
     /// <param name="isWritten">False if the write failed.</param>
-    /// <param name="now">The current time.</param>
     public void OnWritten(bool isWritten, DateTimeOffset now)
     {
         if (_isWriting)

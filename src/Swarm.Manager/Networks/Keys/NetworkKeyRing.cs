@@ -29,7 +29,6 @@ internal static class NetworkKeyRing
         [.. Enumerable.Range(0, (_subsystems.Length * KeysPerSubsystem) + 1).Select(_ => ByteString.CopyFrom(create()))];
 
     /// <summary>Adds the missing keys to a cluster.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <param name="secrets">New secrets.</param>
     /// <param name="replaceOldest">
     /// True to replace the oldest key of each subsystem. Nodes encrypt with the second oldest key, so each node has a key before its use.

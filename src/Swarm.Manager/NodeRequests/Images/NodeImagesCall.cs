@@ -46,7 +46,6 @@ internal sealed class NodeImagesCall(string nodeId)
     /// <summary>Sends a message. Waits while the node is busy with earlier messages.</summary>
     /// <param name="request">The message.</param>
     /// <param name="timeout">The maximum time to wait. After that, the request fails for this node.</param>
-    /// <param name="time">The clock.</param>
     public async Task SendAsync(NodeImagesRequest request, TimeSpan timeout, TimeProvider time)
     {
         if (HasEnded || _requests.Writer.TryWrite(request))

@@ -24,7 +24,6 @@ internal sealed partial class NodeRequestsMachine
     /// <summary>A client reads the measurements of tasks.</summary>
     /// <param name="stream">The number of the reader's stream.</param>
     /// <param name="request">Selects the tasks.</param>
-    /// <param name="now">The current time.</param>
     public void ReadUsage(long stream, ReadUsageRequest request, DateTimeOffset now)
     {
         if (_view is null)
@@ -59,7 +58,6 @@ internal sealed partial class NodeRequestsMachine
     /// <summary>Processes the measurements of a node.</summary>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="tasks">The measurements.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="machine">The use of the complete machine. Null if it is unknown.</param>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now, TaskUsage? machine = null)

@@ -15,7 +15,6 @@ internal static class BatchJobHistory
     /// The history has a number of runs, and the same number of tasks in each slot. Failed attempts also count as tasks. The result of the
     /// current run always stays: without it, the work would be done again.
     /// </remarks>
-    /// <param name="batchJob">The batch job.</param>
     /// <param name="slot">The tasks of the slot, of all runs.</param>
     /// <param name="limit">
     /// The number of runs and tasks to keep, if the batch job has no number of its own. A negative number keeps all.

@@ -15,7 +15,6 @@ internal static class BatchJobSlotPlanner
 {
     /// <summary>Decides the next change of a slot.</summary>
     /// <param name="batchJob">The batch job of the slot.</param>
-    /// <param name="key">The slot.</param>
     /// <param name="slot">The tasks of the slot, of all runs.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>

@@ -24,7 +24,6 @@ internal sealed class MoveDelays
 
     /// <summary>Starts the delay of a node or a lease again.</summary>
     /// <param name="name">The id of the node, or the name of the lease.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="hasMoved">Whether the reason is a move.</param>
     public void Start(string name, DateTimeOffset now, bool hasMoved = false)
     {

@@ -8,7 +8,6 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The state of a move. It follows from the two tasks, so a new leader finds the same state.</summary>
-/// <param name="Result">The result.</param>
 /// <param name="Due">The time to check the move again, even if nothing changed. Null means never.</param>
 /// <param name="Reason">The reason of a failure. Otherwise empty.</param>
 /// <param name="MustCancel">Whether the new task must be removed, because it has not started.</param>

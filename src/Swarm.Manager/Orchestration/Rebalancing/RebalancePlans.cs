@@ -23,7 +23,6 @@ internal static class RebalancePlans
     /// <param name="state">The state of the cluster.</param>
     /// <param name="serviceIds">The services whose tasks may move. Empty means all services.</param>
     /// <param name="maxMoves">The maximum number of moves.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="placement">The options of the scheduler, with its plugins. Null means the defaults.</param>
     /// <param name="takesPart">
     /// For a plan that no user requested: selects the nodes that can lose and get tasks. Such a plan does not count the tasks of batch

@@ -34,7 +34,6 @@ internal static class RebalanceRequests
     }
 
     /// <summary>Stores a new request. The leader then starts the moves.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="moves">The moves, in their order.</param>
     /// <param name="maxParallel">The maximum number of moves in progress at the same time. At least 1.</param>
     /// <returns>The progress.</returns>
@@ -76,7 +75,6 @@ internal static class RebalanceRequests
     }
 
     /// <summary>Prevents that more moves start. Moves in progress continue. Does nothing if no move is left.</summary>
-    /// <param name="tx">The transaction.</param>
     /// <param name="reason">The reason, as a text for people.</param>
     /// <returns>The progress.</returns>
     public static RebalanceStatus Stop(IStoreTransaction tx, string reason)

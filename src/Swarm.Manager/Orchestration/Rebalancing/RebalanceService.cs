@@ -21,7 +21,6 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
 
     /// <summary>Creates the service.</summary>
     /// <param name="writer">The writer of the store.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="placement">The options of the scheduler, with its plugins. Default: the default values.</param>
     /// <param name="read">Returns the state for plans. With several managers, the read must be linearizable. Default: the committed state
     /// of the writer.</param>

@@ -16,7 +16,6 @@ internal static class SlotPlanner
 {
     /// <summary>Decides the next change of a slot.</summary>
     /// <param name="service">The service of the slot.</param>
-    /// <param name="key">The slot.</param>
     /// <param name="slot">The tasks of the slot.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>

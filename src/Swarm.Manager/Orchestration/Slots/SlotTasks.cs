@@ -10,7 +10,6 @@ namespace Swarm.Manager;
 internal sealed class SlotTasks
 {
     /// <summary>Sorts the tasks of a slot.</summary>
-    /// <param name="tasks">The tasks.</param>
     /// <param name="goal">The desired state of a task that must run: RUNNING, or COMPLETE for a batch job.</param>
     public SlotTasks(IEnumerable<ClusterTask> tasks, TaskState goal = TaskState.Running)
     {

@@ -17,7 +17,6 @@ public static class TaskFreshness
     /// A task is up to date if it has the current spec, or an older spec that requests the same work. So a service that was only scaled
     /// keeps its tasks.
     /// </remarks>
-    /// <param name="task">The task.</param>
     /// <param name="service">The service of the task.</param>
     /// <param name="node">The node of the task. Null if there is none.</param>
     /// <returns>True if the task matches the spec.</returns>

@@ -30,8 +30,6 @@ internal sealed class UpdateSupervisor(
     private static readonly TimeSpan NoApplicationRetryInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Records the state of a slot after it was checked.</summary>
-    /// <param name="entry">The service.</param>
-    /// <param name="key">The slot.</param>
     /// <param name="slot">The tasks of the slot.</param>
     /// <param name="main">The main task. Null if there is none, or if an update must not replace it.</param>
     /// <param name="head">The current state.</param>

@@ -12,7 +12,6 @@ internal sealed class DnsNetworks
     private readonly ConditionalWeakTable<OverlayNetwork, ConcurrentDictionary<string, DnsNetwork>> _networks = [];
 
     /// <summary>Gets the names of a network.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="group">Returns only the services of this group. Default: all services and tasks.</param>
     public DnsNetwork GetNames(OverlayNetwork network, string group = "") =>
         _networks

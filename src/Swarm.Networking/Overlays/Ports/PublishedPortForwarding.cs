@@ -19,7 +19,6 @@ internal static class PublishedPortForwarding
     public const uint MarkKinds = 0xffc00000;
 
     /// <summary>The first step: gets the rules of the host.</summary>
-    /// <param name="network">The network.</param>
     /// <param name="uplink">The address of the link to the host, in the namespace of the network.</param>
     public static IEnumerable<PacketRule> RedirectToNetwork(OverlayNetwork network, IPAddress uplink)
     {

@@ -22,7 +22,6 @@ public interface IBlockFile : IDisposable
 
     /// <summary>Writes data. The file grows if it is too short.</summary>
     /// <param name="offset">The position of the first byte.</param>
-    /// <param name="data">The data.</param>
     void WriteAt(long offset, ReadOnlySpan<byte> data);
 
     /// <summary>

@@ -16,7 +16,6 @@ public interface IBlockFileSystem
     void CreateDirectory(string path);
 
     /// <summary>Gets the names of the files in a directory, in ordinal order. Empty if the directory does not exist.</summary>
-    /// <param name="directory">The directory.</param>
     /// <returns>The names without the directory.</returns>
     IReadOnlyList<string> List(string directory);
 
@@ -36,7 +35,6 @@ public interface IBlockFileSystem
     /// <summary>Opens an existing file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="writable">True if the file will also be written.</param>
-    /// <returns>The file.</returns>
     IBlockFile Open(string path, bool writable);
 
     /// <summary>

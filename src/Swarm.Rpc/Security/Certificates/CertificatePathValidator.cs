@@ -31,7 +31,6 @@ internal static class CertificatePathValidator
     /// <param name="intermediates">The other certificates that the peer sent. They are not trusted.</param>
     /// <param name="roots">The trusted roots.</param>
     /// <param name="purpose">Whether the peer is the server or the client.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
     public static string? FindProblem(
         X509Certificate2 leaf,

@@ -27,8 +27,6 @@ public sealed record CertificateSubject(string Organization, string Organization
         };
 
     /// <summary>Reads the subject of a certificate. A part that occurs twice is ignored, because its value is ambiguous.</summary>
-    /// <param name="certificate">The certificate.</param>
-    /// <returns>The subject.</returns>
     public static CertificateSubject Read(X509Certificate2 certificate)
     {
         try

@@ -157,7 +157,6 @@ public sealed class CertificateDirectory
     }
 
     /// <summary>Writes the credentials atomically.</summary>
-    /// <param name="credentials">The credentials.</param>
     /// <exception cref="SwarmException">
     /// PermissionDenied: this user cannot write to the directory. FailedPrecondition: the disk reports another error.
     /// </exception>

@@ -45,7 +45,6 @@ public sealed class ClientCredentials : IPeerCredentials
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
-    /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">InvalidArgument: this is not an intact client certificate, or the key does not belong to it.</exception>
     public static ClientCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {

@@ -66,7 +66,6 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
-    /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">InvalidArgument: this is not a node certificate, or the key does not belong to it.</exception>
     public static NodeCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {

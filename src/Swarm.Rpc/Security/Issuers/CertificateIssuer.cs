@@ -18,7 +18,6 @@ namespace Swarm.Rpc;
 public abstract class CertificateIssuer
 {
     /// <summary>Creates a root certificate with its key. It is valid for 20 years.</summary>
-    /// <param name="now">The current time.</param>
     /// <returns>The root certificate and its key.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -31,7 +30,6 @@ public abstract class CertificateIssuer
     public abstract CertificateKeyPair CreateRequest();
 
     /// <summary>Checks a certificate request. Use it to reject an invalid request before anything is stored.</summary>
-    /// <param name="requestPem">The request.</param>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: this is not a certificate request, its signature is wrong, or its key is too weak.
     /// </exception>
@@ -81,7 +79,6 @@ public abstract class CertificateIssuer
     /// <summary>Verifies that a certificate was issued under one of the roots and is valid now.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
     /// <param name="rootPem">One or more root certificates.</param>
-    /// <param name="now">The current time.</param>
     /// <exception cref="Core.SwarmException">Unauthenticated: the certificate is not trusted. The message contains the reason.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -89,7 +86,6 @@ public abstract class CertificateIssuer
 
     /// <summary>Checks whether a private key belongs to a certificate.</summary>
     /// <param name="certificatePem">The certificate. It must be the first certificate in the text.</param>
-    /// <param name="keyPem">The key.</param>
     /// <returns>True if they belong together. False if not, or if one of the texts is not valid.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -70,7 +70,6 @@ public sealed class ClusterCa
 
     /// <summary>Creates a certificate authority with a new root.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The certificate authority. Its root is valid for 20 years.</returns>
     public static ClusterCa Create(CertificateIssuer issuer, DateTimeOffset now) => new(issuer, issuer.CreateRoot(now));
 
@@ -82,7 +81,6 @@ public sealed class ClusterCa
     public static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
 
     /// <summary>Creates a join token with a new secret. To rotate a token, create a new one.</summary>
-    /// <returns>The token.</returns>
     public JoinToken CreateToken() => JoinToken.Create(CertificatePem, _issuer.CreateTokenSecret());
 
     /// <summary>Creates the secret for a key that the nodes of the cluster share.</summary>
@@ -153,8 +151,6 @@ public sealed class ClusterCa
     /// <param name="role">The role of the node.</param>
     /// <param name="organization">The id of the cluster.</param>
     /// <param name="validity">How long the certificate is valid from now.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The credentials.</returns>
     public NodeCredentials IssueCredentials(string nodeId, NodeRole role, string organization, TimeSpan validity, DateTimeOffset now)
     {
         CertificateKeyPair request = _issuer.CreateRequest();
@@ -167,8 +163,6 @@ public sealed class ClusterCa
     /// <param name="isReadOnly">Whether the client may only read.</param>
     /// <param name="organization">The id of the cluster.</param>
     /// <param name="validity">How long the certificate is valid from now.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The credentials.</returns>
     public ClientCredentials IssueClientCredentials(
         string clientId,
         bool isReadOnly,

@@ -31,7 +31,6 @@ internal sealed class JoinMachine
 
     /// <summary>Creates a state machine for a join or a renewal.</summary>
     /// <param name="issuer">Creates the key and reads the issued certificate.</param>
-    /// <param name="options">The options.</param>
     /// <param name="current">The credentials to renew. Null for a join.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
     public JoinMachine(CertificateIssuer issuer, JoinOptions options, NodeCredentials? current = null)

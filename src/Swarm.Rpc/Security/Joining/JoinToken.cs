@@ -42,7 +42,6 @@ public sealed class JoinToken
     /// <summary>Creates a token.</summary>
     /// <param name="rootPem">The exact bytes of the root certificates that managers send to joining nodes.</param>
     /// <param name="secret">Exactly <see cref="SecretBytes"/> random bytes.</param>
-    /// <returns>The token.</returns>
     /// <exception cref="ArgumentException">The secret has another length.</exception>
     public static JoinToken Create(ByteString rootPem, ReadOnlySpan<byte> secret)
     {
@@ -57,7 +56,6 @@ public sealed class JoinToken
 
     /// <summary>Parses a token.</summary>
     /// <param name="text">The text that the user entered. Spaces around it are ignored.</param>
-    /// <returns>The token.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the token is not valid. The message says why and how to get a valid token. It never contains the token.
     /// </exception>

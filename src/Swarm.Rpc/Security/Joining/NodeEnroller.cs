@@ -14,7 +14,6 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="transport">The transport for calls to managers.</param>
 /// <param name="issuer">Creates keys and reads certificates.</param>
-/// <param name="time">The clock.</param>
 /// <param name="logger">Receives a message for each failed attempt.</param>
 /// <remarks>In a simulation, call the methods in a mailbox.</remarks>
 public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issuer, TimeProvider time, ILogger? logger = null)
@@ -25,7 +24,6 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called again after a call without progress.</param>
     /// <param name="options">The join token and the limits.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">
     /// The node cannot get a certificate. The message contains the reason in one line. For example, no manager is reachable, the token
     /// belongs to another cluster, or the managers reject the token.

@@ -33,7 +33,6 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
     /// <summary>Creates a new key.</summary>
     /// <param name="issuer">Creates the random bytes: two secrets of join tokens.</param>
-    /// <returns>The key.</returns>
     public static UnlockKey Create(CertificateIssuer issuer)
     {
         ArgumentNullException.ThrowIfNull(issuer);
@@ -42,7 +41,6 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
     /// <summary>Creates a key from its bytes, for example from the cluster object.</summary>
     /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes. They are copied.</param>
-    /// <returns>The key.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the number of bytes is wrong.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -53,7 +51,6 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
     /// <summary>Parses a key.</summary>
     /// <param name="text">The text that the user entered. Spaces around it are ignored.</param>
-    /// <returns>The key.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the key is not valid. The message says why and how to get a valid key. It never contains the key.
     /// </exception>

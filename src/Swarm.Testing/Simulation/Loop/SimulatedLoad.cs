@@ -79,7 +79,6 @@ internal sealed class SimulatedLoad(SimulatedHost host)
     }
 
     /// <summary>Stops a mailbox if its next item cannot run now.</summary>
-    /// <param name="mailbox">The mailbox.</param>
     /// <param name="hasWaited">True if this item has waited before.</param>
     public bool TryDelay(SimulatedMailbox mailbox, bool hasWaited)
     {

@@ -123,7 +123,6 @@ public sealed class SimulationLoop
     /// <summary>Runs asynchronous work on a host, and advances the simulation until the work has ended.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="mailbox">The mailbox that runs the work.</param>
-    /// <param name="work">The work.</param>
     /// <param name="limit">The maximum simulated time.</param>
     /// <returns>The result.</returns>
     /// <exception cref="TimeoutException">The work did not end within the limit.</exception>
@@ -141,7 +140,6 @@ public sealed class SimulationLoop
 
     /// <summary>Runs asynchronous work on a host, and advances the simulation until the work has ended.</summary>
     /// <param name="mailbox">The mailbox that runs the work.</param>
-    /// <param name="work">The work.</param>
     /// <param name="limit">The maximum simulated time.</param>
     /// <exception cref="TimeoutException">The work did not end within the limit.</exception>
     public void Run(Mailbox mailbox, Func<Task> work, TimeSpan limit) =>

@@ -10,7 +10,6 @@ namespace Swarm.DockerClients.Tests.Replay;
 /// <param name="files">
 /// A directory with the files of the recorded runs. <c>312-c.yml</c> becomes the file <c>c.yml</c> before run 312.
 /// </param>
-/// <param name="accepted">The accepted differences.</param>
 internal sealed partial class CaptureReplay(ApiCluster cluster, string files, AcceptedDifferences accepted) : IAsyncDisposable
 {
     // The directory in which the runs were recorded.

@@ -12,7 +12,6 @@ namespace Swarm.DockerClients.Tests.Replay;
 /// <param name="Input">The standard input. Its last line has no end.</param>
 /// <param name="Output">The standard output.</param>
 /// <param name="Error">The error output.</param>
-/// <param name="ExitCode">The exit code.</param>
 internal sealed partial record CapturedRun(
     string Id,
     IReadOnlyList<string> Flags,

@@ -7,7 +7,6 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>A transport that loses the responses to some requests. The managers still execute the requests.</summary>
-/// <param name="inner">The transport.</param>
 /// <param name="isLost">Gets whether the response to a request is lost.</param>
 internal sealed class LossyTransport(INodeTransport inner, Func<object, bool> isLost) : INodeTransport
 {

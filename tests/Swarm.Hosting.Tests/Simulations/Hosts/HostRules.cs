@@ -11,7 +11,6 @@ using Swarm.Store;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>What <see cref="SimulatedHosts"/> promise: at all times, and after the faults have ended.</summary>
-/// <param name="hosts">The hosts.</param>
 /// <param name="managers">The number of managers that the cluster must have.</param>
 internal sealed class HostRules(SimulatedHosts hosts, int managers)
 {

@@ -177,7 +177,6 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     /// <summary>
     /// Crashes the machine of a node, and deletes its state directory. The machine starts again, and joins the managers as a new node.
     /// </summary>
-    /// <param name="node">The node.</param>
     /// <param name="isNoticed">True if the other nodes notice the crash immediately.</param>
     /// <returns>False if too many managers would lose their directories. Then nothing happens.</returns>
     public bool TryLoseDirectory(SimulatedNode node, bool isNoticed)
@@ -204,7 +203,6 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     }
 
     /// <summary>Crashes the machine of a node, and starts it again. Everything that was not durable is lost.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="isNoticed">True if the other nodes notice the crash immediately. False if they notice it after a timeout.</param>
     public void Restart(SimulatedNode node, bool isNoticed)
     {

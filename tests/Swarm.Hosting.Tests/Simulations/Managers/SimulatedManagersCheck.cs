@@ -53,7 +53,6 @@ internal static class SimulatedManagersCheck
 
     /// <summary>Finds an acknowledged write that a manager does not have, and a difference between two managers.</summary>
     /// <param name="nodes">All nodes of the cluster. They must be without problems.</param>
-    /// <param name="writer">The operator.</param>
     /// <returns>The difference. Null if all managers have the same state.</returns>
     public static string? FindLostWrite(IReadOnlyList<SimulatedNode> nodes, SimulatedOperator writer)
     {

@@ -14,7 +14,6 @@ namespace Swarm.Hosting.Tests.Life;
 /// The operator of <see cref="SimulatedManagers"/>. It repeats each command until a manager accepts or rejects it, also if the node
 /// restarts in the meantime. The commands for one node run one after the other.
 /// </summary>
-/// <param name="cluster">The cluster.</param>
 /// <param name="mailbox">Runs the commands.</param>
 /// <param name="network">The host of the operator on the network.</param>
 internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailbox, InMemoryHost network)
@@ -58,7 +57,6 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         );
 
     /// <summary>Repeats a write until a manager accepts it. Each write waits for the one before it.</summary>
-    /// <param name="write">The write.</param>
     /// <param name="repeated">The error that shows that an earlier attempt has succeeded.</param>
     /// <param name="accepted">Called after the write.</param>
     public void Write(Func<SwarmClient, Task> write, SwarmErrorCode repeated, Action? accepted = null)

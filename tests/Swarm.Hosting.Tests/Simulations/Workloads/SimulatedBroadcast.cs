@@ -9,7 +9,6 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Lets each process publish and subscribe, from its start to its end. It checks what the broadcast promises.</summary>
-/// <param name="loop">The simulation.</param>
 /// <param name="isBusy">Says whether the processes publish now.</param>
 internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 {

@@ -18,7 +18,6 @@ internal sealed class AllocationRules
     private AllocationRules(string where) => _where = where;
 
     /// <summary>Checks a state.</summary>
-    /// <param name="state">The state.</param>
     /// <param name="where">Identifies the state in messages.</param>
     public static void Check(IStoreReader state, string where)
     {

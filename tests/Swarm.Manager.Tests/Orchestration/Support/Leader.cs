@@ -13,7 +13,6 @@ internal sealed class Leader : IAsyncDisposable
 
     /// <summary>Starts the leader, and lets its controllers work until they are idle.</summary>
     /// <param name="state">The state after the last log entry.</param>
-    /// <param name="now">The current time.</param>
     public Leader(StoreView state, DateTimeOffset now)
     {
         _mailbox = new ManualMailbox(new FakeTimeProvider(now));

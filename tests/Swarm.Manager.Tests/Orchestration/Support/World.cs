@@ -89,7 +89,6 @@ internal sealed class World : IAsyncDisposable
     /// DOWN report nothing.
     /// </summary>
     /// <param name="state">The stored state.</param>
-    /// <param name="now">The current time.</param>
     /// <param name="options">The options of the controllers.</param>
     public static World Continue(StoreView state, DateTimeOffset now, OrchestrationOptions? options = null) =>
         new(state, now, options, null, null, []);

@@ -34,7 +34,6 @@ internal interface IRaftSimulationWrapper
     /// <summary>Can send additional messages after a member received a message.</summary>
     /// <param name="member">The id of the receiver, which sends the additional messages.</param>
     /// <param name="message">The received message.</param>
-    /// <returns>The additional messages.</returns>
     IReadOnlyList<RaftMessage> GetAdditionalMessages(ulong member, RaftMessage message) => [];
 
     /// <summary>Can replace the barrier before a read.</summary>

@@ -6,7 +6,6 @@ public sealed class RaftSimulationException : Exception
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="rule">The name of the rule.</param>
-    /// <param name="details">The details.</param>
     /// <param name="inner">The original exception, if there was one.</param>
     public RaftSimulationException(string rule, string details, Exception? inner = null)
         : base($"{rule}: {details}", inner) => Rule = rule;

@@ -7,7 +7,6 @@ namespace Swarm.Agent.Networking;
 /// Checks in turn whether the other members respond, and helps them with their checks (SWIM §3.1). Not thread-safe.
 /// </summary>
 /// <param name="context">The shared objects.</param>
-/// <param name="members">The members.</param>
 /// <param name="connect">Probes a member over TCP. The response goes to <see cref="OnAck"/>.</param>
 internal sealed class FailureDetector(GossipContext context, MemberList members, Action<Member, ReadOnlyMemory<byte>> connect)
 {

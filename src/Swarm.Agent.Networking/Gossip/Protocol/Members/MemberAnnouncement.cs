@@ -5,10 +5,7 @@ using System.Net;
 namespace Swarm.Agent.Networking;
 
 /// <summary>A member as messages describe it. Immutable.</summary>
-/// <param name="Name">The name.</param>
-/// <param name="Address">The address.</param>
 /// <param name="Incarnation">The number that a member increases to correct what others say about it.</param>
-/// <param name="State">The state.</param>
 /// <param name="Versions">The versions of the protocol.</param>
 /// <param name="Meta">Data that this protocol does not use. Docker Engines have none.</param>
 internal sealed record MemberAnnouncement(

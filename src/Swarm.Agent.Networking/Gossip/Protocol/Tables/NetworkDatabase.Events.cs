@@ -65,7 +65,6 @@ internal sealed partial class NetworkDatabase
     }
 
     /// <summary>Processes a new, changed or deleted entry.</summary>
-    /// <param name="message">The event.</param>
     /// <param name="data">The received message, which is passed on if the event is new.</param>
     /// <param name="isSync">Whether the event is a part of a complete comparison, and not news.</param>
     public void OnEntry(EntryEvent message, ReadOnlySpan<byte> data, bool isSync)

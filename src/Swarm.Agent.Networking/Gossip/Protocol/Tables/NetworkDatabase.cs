@@ -145,7 +145,6 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         );
 
     /// <summary>Creates a message with all entries of some networks.</summary>
-    /// <param name="networks">The networks.</param>
     /// <param name="request">
     /// The time of the request that this message responds to. The response needs a later time. Null if this is a request.
     /// </param>

@@ -46,8 +46,6 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
 }
 
 /// <summary>A stored entry of a table, or the mark that it was deleted. Immutable.</summary>
-/// <param name="Table">The table.</param>
-/// <param name="Key">The key.</param>
 /// <param name="Owner">The member that wrote the entry last.</param>
 /// <param name="Time">The logical time of the write. Only a later write replaces the entry.</param>
 /// <param name="Value">

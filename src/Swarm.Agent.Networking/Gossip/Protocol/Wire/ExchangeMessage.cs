@@ -4,7 +4,6 @@ using System.Buffers;
 namespace Swarm.Agent.Networking;
 
 /// <summary>The complete state of a member: the members that it knows, and their networks. Two members send it to each other. Immutable.</summary>
-/// <param name="Members">The members.</param>
 /// <param name="Data">The networks: a <see cref="Swarm.Agent.Networking.Wire.Data"/> message. Empty if the sender has none.</param>
 /// <param name="IsJoin">Whether the sender does not know the other members yet.</param>
 internal sealed record ExchangeMessage(IReadOnlyList<MemberAnnouncement> Members, ReadOnlyMemory<byte> Data, bool IsJoin)

@@ -10,7 +10,6 @@ internal static class GossipReader
     private const int ChecksumBytes = 4;
 
     /// <summary>Unpacks a message.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="maxBytes">The maximum size of all decompressed parts together.</param>
     /// <param name="process">Receives the kind and the content of each simple message.</param>
     /// <exception cref="InvalidDataException">The message is malformed. Its earlier parts may have been processed.</exception>
