@@ -156,7 +156,13 @@ public sealed class FeatureContext
     }
 
     internal IController CreateController(int index) =>
-        _controllers[index] = new IsolatedController(() => _feature.Controllers[index](this), index + 1, _manager.Admission, _manager.Faults, _feature);
+        _controllers[index] = new IsolatedController(
+            () => _feature.Controllers[index](this),
+            index + 1,
+            _manager.Admission,
+            _manager.Faults,
+            _feature
+        );
 
     private string Describe(string problem) => $"{_title}: {ForeignText.Clean(ForeignText.Cut(problem, MaxProblemLength))}";
 

@@ -109,24 +109,24 @@ public sealed class SwarmManager : IAsyncDisposable
 
     /// <summary>Gets new instances of the features that every manager has. Their rules and parts run in this order.</summary>
     internal static IReadOnlyList<ManagerFeature> DefaultFeatures =>
-    [
-        new ControlApiFeature(),
-        new CertificateFeature(),
-        new LogFeature(),
-        new NodeRequestFeature(),
-        new WatchFeature(),
-        new VolumeFeature(),
-        new LocalDataFeature(),
-        new BackupFeature(),
-        new BatchJobFeature(),
-        new RebalanceFeature(),
-        new ClaimFeature(),
-        new ScalingFeature(),
-        new GatewayFeature(),
-        new SharingFeature(),
-        new BroadcastFeature(),
-        new CustomResourceFeature(),
-    ];
+        [
+            new ControlApiFeature(),
+            new CertificateFeature(),
+            new LogFeature(),
+            new NodeRequestFeature(),
+            new WatchFeature(),
+            new VolumeFeature(),
+            new LocalDataFeature(),
+            new BackupFeature(),
+            new BatchJobFeature(),
+            new RebalanceFeature(),
+            new ClaimFeature(),
+            new ScalingFeature(),
+            new GatewayFeature(),
+            new SharingFeature(),
+            new BroadcastFeature(),
+            new CustomResourceFeature(),
+        ];
 
     internal ReservedKinds Kinds { get; }
 

@@ -38,8 +38,10 @@ public static class JobClaims
     }
 
     /// <summary>Gets whether no group, batch, schedule or other job waits for the end of a job.</summary>
-    public static bool IsIndependent(this Claim claim) => claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
+    public static bool IsIndependent(this Claim claim) =>
+        claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
 
     /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
-    public static int CountLostHosts(this Claim claim) => claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
+    public static int CountLostHosts(this Claim claim) =>
+        claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
 }

@@ -91,7 +91,8 @@ public sealed class JobAttempt
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <param name="json">Converts the result.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
-    public void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+    public void SetResult<T>(T value, JsonTypeInfo<T> json) =>
+        SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
 
     /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>
     /// <param name="checkpoint">A text of at most 4,096 bytes, such as the number of the last row.</param>

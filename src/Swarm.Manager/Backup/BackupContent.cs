@@ -33,7 +33,8 @@ internal static class BackupContent
         ];
 
         // Custom resources come last. Otherwise their reconcilers would recreate objects that are about to be restored.
-        return GetObjects(state, kinds, ids.Select(id => state.Get<Resource>(id)!)).Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
+        return GetObjects(state, kinds, ids.Select(id => state.Get<Resource>(id)!))
+            .Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
     }
 
     /// <summary>Returns the objects in chunks.</summary>

@@ -64,7 +64,8 @@ public sealed class ClaimFeature : ManagerFeature
         };
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [static context => new ClaimController(context.Managers)];
+    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers =>
+        [static context => new ClaimController(context.Managers)];
 
     /// <summary>Gets no limit, because loading or deleting millions of jobs takes thousands of turns.</summary>
     public override int MaxBusyTurns => int.MaxValue;
@@ -154,7 +155,13 @@ public sealed class ClaimFeature : ManagerFeature
         IMailboxFactory mailboxes = context.Mailboxes;
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(context.Writer, context.Managers, mailboxes.CreateVital("leases"), context.ConfirmLeadershipAsync, logger)
+        var leases = new LeaseRenewals(
+            context.Writer,
+            context.Managers,
+            mailboxes.CreateVital("leases"),
+            context.ConfirmLeadershipAsync,
+            logger
+        )
         {
             Submit = context.SubmitAsync,
         };
@@ -166,6 +173,8 @@ public sealed class ClaimFeature : ManagerFeature
         context.AddBackgroundWork(leases.Start, leases.DisposeAsync);
         context.AddBackgroundWork(service.Start, service.DisposeAsync);
         context.AddService(Api.Ext.Claims.BindService(service));
-        context.AddService(JobHistory.BindService(new JobHistoryService(service, context, mailboxes.Create("job-history"), context.ReadAsync)));
+        context.AddService(
+            JobHistory.BindService(new JobHistoryService(service, context, mailboxes.Create("job-history"), context.ReadAsync))
+        );
     }
 }

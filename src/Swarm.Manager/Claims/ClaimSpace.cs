@@ -25,7 +25,8 @@ internal static class ClaimSpace
     /// <summary>Gets the size of the history of all queues. It is not a part of the pools, and it gives way when they are nearly full.</summary>
     /// <param name="budget">The budget of the smallest manager.</param>
     /// <param name="used">The size of all work in both pools.</param>
-    public static long GetHistoryLimit(this MemoryBudget budget, long used) => Math.Clamp(budget.Bytes - used, 0, Math.Min(budget.Bytes / 10, MaxHistoryBytes));
+    public static long GetHistoryLimit(this MemoryBudget budget, long used) =>
+        Math.Clamp(budget.Bytes - used, 0, Math.Min(budget.Bytes / 10, MaxHistoryBytes));
 
     /// <summary>Gets the size at which a work accepts no more data.</summary>
     /// <param name="budget">The budget of the smallest manager.</param>
@@ -44,7 +45,8 @@ internal static class ClaimSpace
     /// <param name="budget">The budget of the smallest manager.</param>
     /// <param name="own">Its size.</param>
     /// <param name="used">The size of all queues.</param>
-    public static bool IsOverfull(this MemoryBudget budget, long own, long used) => used > budget.GetPool(WorkKind.Queue) / 64 * 63 && own > budget.GetLimit(WorkKind.Queue, own, used);
+    public static bool IsOverfull(this MemoryBudget budget, long own, long used) =>
+        used > budget.GetPool(WorkKind.Queue) / 64 * 63 && own > budget.GetLimit(WorkKind.Queue, own, used);
 
     /// <summary>Gets whether a manager with this space can keep claims of a size.</summary>
     public static bool CanHold(this MemoryBudget budget, long bytes) => !budget.IsLimitedByMemory || bytes <= GetMax(budget.Bytes);

@@ -370,7 +370,12 @@ internal sealed class ControlService : Control.ControlBase
                 Update(
                     tx,
                     context,
-                    ResourceCommands.Update(tx, _admission.Kinds, ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)
+                    ResourceCommands.Update(
+                        tx,
+                        _admission.Kinds,
+                        ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion),
+                        request
+                    )
                 ),
             static (Resource o) => new UpdateResourceResponse { Resource = o },
             request.ResourceId

@@ -11,7 +11,12 @@ internal sealed class CustomResourceFeature : BuiltInFeature
 
     public override IReadOnlyList<string> BackupKinds => ResourceKinds;
 
-    public static void AddReconciler<TSpec, TStatus>(BuiltInContext manager, ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, ReconcilerOptions options)
+    public static void AddReconciler<TSpec, TStatus>(
+        BuiltInContext manager,
+        ResourceKind<TSpec, TStatus> kind,
+        IReconciler<TSpec, TStatus> reconciler,
+        ReconcilerOptions options
+    )
         where TSpec : class
         where TStatus : class
     {

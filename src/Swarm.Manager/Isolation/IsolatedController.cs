@@ -35,7 +35,13 @@ internal sealed class IsolatedController : IController, IDisposable
     private int _failures;
     private int _busyTurns;
 
-    public IsolatedController(Func<IController> create, int position, ServiceAdmission admission, ExtensionFaults faults, ManagerFeature? owner = null)
+    public IsolatedController(
+        Func<IController> create,
+        int position,
+        ServiceAdmission admission,
+        ExtensionFaults faults,
+        ManagerFeature? owner = null
+    )
     {
         _create = create;
         _admission = admission;
@@ -102,7 +108,10 @@ internal sealed class IsolatedController : IController, IDisposable
             return false;
         }
 
-        var isolated = new IsolatedContext(context, _admission, _timers, _owner) { DueTimers = [.. context.DueTimers.Where(_timers.Contains)] };
+        var isolated = new IsolatedContext(context, _admission, _timers, _owner)
+        {
+            DueTimers = [.. context.DueTimers.Where(_timers.Contains)],
+        };
         _timers.ExceptWith(isolated.DueTimers);
         bool isBusy = false;
         try

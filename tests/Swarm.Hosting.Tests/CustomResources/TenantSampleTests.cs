@@ -58,7 +58,10 @@ public sealed class TenantSampleTests
     {
         using ReconcilerWorld source = Start(managers: 1);
         Provision(source, "acme");
-        Assert.Equal(source.Find(TenantReconciler.Kind, "acme")!.Id, BackupContent.GetInRestoreOrder(source.State, source.Leader.Node.Manager!.Kinds).Last().Id);
+        Assert.Equal(
+            source.Find(TenantReconciler.Kind, "acme")!.Id,
+            BackupContent.GetInRestoreOrder(source.State, source.Leader.Node.Manager!.Kinds).Last().Id
+        );
         List<BackupPart> backup = source.Call(SaveAsync);
         using ReconcilerWorld target = Start(managers: 1, seed: 2);
 

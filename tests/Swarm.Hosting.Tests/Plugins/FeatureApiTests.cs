@@ -29,7 +29,9 @@ public sealed class FeatureApiTests
         {
             world.Add($"note-{i}", caller);
             Assert.NotNull(world.State.Get<Resource>($"note-{i}")!.Payload);
-            Fails(StatusCode.PermissionDenied, "Undeclared", () => world.Call(() => caller.AsyncUnaryCall(NoteFeature.Undeclared, null, default, "x")));
+            Fails(StatusCode.PermissionDenied, "Undeclared", () =>
+                world.Call(() => caller.AsyncUnaryCall(NoteFeature.Undeclared, null, default, "x"))
+            );
         }
 
         foreach (CallInvoker reader in managers.Select(m => world.Connect(m, isReadOnly: true)))
@@ -71,7 +73,9 @@ public sealed class FeatureApiTests
         ];
 
         Assert.All(writes, write => Assert.Throws<SwarmException>(() => world.Await(world.Context.SubmitAsync("test", write))));
-        Fails(StatusCode.FailedPrecondition, "forged", () => world.Call(() => world.ControlApi.CreateExtensionAsync(new() { Annotations = forged })));
+        Fails(StatusCode.FailedPrecondition, "forged", () =>
+            world.Call(() => world.ControlApi.CreateExtensionAsync(new() { Annotations = forged }))
+        );
     }
 
     [Fact]
@@ -113,7 +117,15 @@ public sealed class FeatureApiTests
         AssertDegraded(bare, "lacks feature 'notes'");
         Fails(StatusCode.Unimplemented, "Add its feature to every manager", () => world.Add("x", full.Node.Client.Invoker));
         Fails(StatusCode.Unimplemented, "/test.Notes/Add", () => world.Add("x"));
-        IsReserved(() => world.ControlApi.CreateResourceAsync(new() { Kind = "TEST.note", Annotations = new() { Name = "x" } }));
+        IsReserved(() =>
+            world.ControlApi.CreateResourceAsync(
+                new()
+                {
+                    Kind = "TEST.note",
+                    Annotations = new() { Name = "x" },
+                }
+            )
+        );
         IsReserved(() => world.ControlApi.UpdateResourceAsync(new() { ResourceId = "note", ResourceVersion = note.Meta.Version }));
         IsReserved(() => world.ControlApi.RemoveResourceAsync(new() { ResourceId = "note" }));
         var reader = new Control.ControlClient(world.Connect(bare, isReadOnly: true));
@@ -126,7 +138,8 @@ public sealed class FeatureApiTests
         Assert.Equal(note, world.State.Get<Resource>("note"));
         Assert.NotNull(world.State.Get<Resource>("later")!.Payload);
 
-        void IsReserved<T>(Func<AsyncUnaryCall<T>> call) => Fails(StatusCode.FailedPrecondition, "only the managers", () => world.Call(call));
+        void IsReserved<T>(Func<AsyncUnaryCall<T>> call) =>
+            Fails(StatusCode.FailedPrecondition, "only the managers", () => world.Call(call));
     }
 
     [Fact]
@@ -137,7 +150,9 @@ public sealed class FeatureApiTests
         source.Add("draft");
         source.Add("temporary");
         source.HandOver(source.Machines[1]);
-        List<Api.Ext.BackupPart> backup = source.Await(source.Caller.RunAsync(() => TenantSampleTests.SaveAsync(source.Leader.Node.Client)));
+        List<Api.Ext.BackupPart> backup = source.Await(
+            source.Caller.RunAsync(() => TenantSampleTests.SaveAsync(source.Leader.Node.Client))
+        );
         using NoteWorld target = new NoteWorld(seed: 2).With(Bare).With("full");
 
         Fails(StatusCode.FailedPrecondition, "feature 'notes'", Restore);
@@ -216,9 +231,20 @@ public sealed class FeatureApiTests
         {
             string name = $"client-{++_clients}";
             CertificateKeyPair key = Issuer.CreateRequest();
-            var request = new Api.Ext.CreateClientRequest { Name = name, ReadOnly = isReadOnly, Csr = key.CertificatePem };
-            Api.Ext.CreateClientResponse created = Call(() => new Api.Ext.Clients.ClientsClient(Leader.Node.Client.Invoker).CreateAsync(request));
-            var credentials = ClientCredentials.Create(Issuer, new CertificateKeyPair(created.Certificate, key.KeyPem), created.RootCertificate);
+            var request = new Api.Ext.CreateClientRequest
+            {
+                Name = name,
+                ReadOnly = isReadOnly,
+                Csr = key.CertificatePem,
+            };
+            Api.Ext.CreateClientResponse created = Call(() =>
+                new Api.Ext.Clients.ClientsClient(Leader.Node.Client.Invoker).CreateAsync(request)
+            );
+            var credentials = ClientCredentials.Create(
+                Issuer,
+                new CertificateKeyPair(created.Certificate, key.KeyPem),
+                created.RootCertificate
+            );
             IRpcConnector connector = AddComputer(name, Loop.AddHost(name).Create("client")).CreateConnector(RpcTrust.Client(credentials));
             return connector.Connect(manager.Endpoint, SwarmRoleNames.Manager).Invoker;
         }

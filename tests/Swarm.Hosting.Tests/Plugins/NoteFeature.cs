@@ -36,7 +36,13 @@ internal sealed class NoteFeature : ManagerFeature
 
     public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [static _ => new Filler()];
 
-    public static Resource Create(string name, string kind = Kind) => new() { Id = name, Kind = kind, Annotations = new() { Name = name } };
+    public static Resource Create(string name, string kind = Kind) =>
+        new()
+        {
+            Id = name,
+            Kind = kind,
+            Annotations = new() { Name = name },
+        };
 
     public override Resource? ToBackup(Resource resource) => resource.Id == "temporary" ? null : resource;
 

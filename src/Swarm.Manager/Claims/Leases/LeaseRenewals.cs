@@ -126,11 +126,7 @@ internal sealed class LeaseRenewals : IStartable
         _ownLeaseId = _machine.OwnLeaseId;
         if (lease is not null && request.Release)
         {
-            await Submit(
-                WriteName,
-                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
-                cancellationToken
-            );
+            await Submit(WriteName, tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), cancellationToken);
         }
         else if (lease is not null)
         {

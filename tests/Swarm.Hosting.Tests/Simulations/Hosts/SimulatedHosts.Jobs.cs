@@ -172,7 +172,10 @@ internal sealed partial class SimulatedHosts
         var stored = new List<string>();
         while (TryEnqueue($"ballast-{++_jobs}"))
         {
-            Require(stored.Count * BallastBytes < new MemoryBudget(Machines.Max(static m => m.MemoryLimit)).Bytes, "the queue is never full");
+            Require(
+                stored.Count * BallastBytes < new MemoryBudget(Machines.Max(static m => m.MemoryLimit)).Bytes,
+                "the queue is never full"
+            );
         }
 
         int completed = Shop.Completed;

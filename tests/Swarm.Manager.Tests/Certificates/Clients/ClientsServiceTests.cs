@@ -354,7 +354,9 @@ public sealed class ClientsServiceTests
         _world.Create("alice");
 
         Assert.Single(_world.Manager.State.All<Resource>());
-        Assert.DoesNotContain(Swarm.Manager.BackupContent.GetObjects(_world.Manager.State, _world.Manager.Manager.Kinds), static o => o is Resource or Extension);
+        Assert.DoesNotContain(Swarm.Manager.BackupContent.GetObjects(_world.Manager.State, _world.Manager.Manager.Kinds), static o =>
+            o is Resource or Extension
+        );
     }
 
     [Fact]
