@@ -7,7 +7,7 @@ namespace Swarm.Hosting;
 
 /// <summary>Reads options from configuration, rejecting unknown keys and malformed values.</summary>
 /// <remarks>
-/// The generated .NET binder is too lenient, even with <c>ErrorOnUnknownConfiguration</c>. It ignores a string in place of a list or section,
+/// The generated binder is too lenient, even with <c>ErrorOnUnknownConfiguration</c>. It ignores a string in place of a list or section,
 /// a section in place of a value, and empty numbers and booleans. It also appends to default lists, and reads a duration of 30 as 30 days.
 /// </remarks>
 /// <param name="setters">The setter for the path of each option. Its keys ignore case.</param>
