@@ -9,17 +9,18 @@ public sealed class CustomResource<TSpec, TStatus>
     where TStatus : class
 {
     // Deserialized on first use, so that one unreadable resource cannot break a list, a watch or its own cleanup.
-    private readonly Lazy<TSpec> _spec;
-    private readonly Lazy<TStatus?> _status;
+    // Lazy<TSpec> would force trimming annotations on every user of this type.
+    private readonly Lazy<object> _spec;
+    private readonly Lazy<object?> _status;
 
     /// <summary>Creates a snapshot for unit testing a reconciler.</summary>
     public CustomResource(string name, TSpec spec, TStatus? status = null)
-        : this(new Lazy<TSpec>(spec), new Lazy<TStatus?>(status), name) { }
+        : this(() => spec, () => status, name) { }
 
-    internal CustomResource(Lazy<TSpec> spec, Lazy<TStatus?> status, string name)
+    internal CustomResource(Func<TSpec> spec, Func<TStatus?> status, string name)
     {
-        _spec = spec;
-        _status = status;
+        _spec = new(valueFactory: spec);
+        _status = new(valueFactory: status);
         Name = name;
     }
 
@@ -31,11 +32,11 @@ public sealed class CustomResource<TSpec, TStatus>
 
     /// <summary>Gets the desired state.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: the stored JSON does not match the type.</exception>
-    public TSpec Spec => _spec.Value;
+    public TSpec Spec => (TSpec)_spec.Value;
 
     /// <summary>Gets the result of the last successful reconcile, or null if there has been none.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: the stored JSON does not match the type.</exception>
-    public TStatus? Status => _status.Value;
+    public TStatus? Status => (TStatus?)_status.Value;
 
     /// <summary>Gets a number that starts at 1, and increases when the spec changes or deletion is requested.</summary>
     public long Generation { get; init; } = 1;

@@ -65,11 +65,11 @@ public sealed class ResourceKind<TSpec, TStatus>
         }
 
         CustomResourceData data = CustomResourceData.Read(stored);
-        var spec = new Lazy<TSpec>(() => Deserialize(data.Spec, _spec, $"the spec of {kind} {name}"));
-        var status = new Lazy<TStatus?>(() =>
-            data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}")
-        );
-        return new CustomResource<TSpec, TStatus>(spec, status, name)
+        return new CustomResource<TSpec, TStatus>(
+            () => Deserialize(data.Spec, _spec, $"the spec of {kind} {name}"),
+            () => data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}"),
+            name
+        )
         {
             Id = stored.Id,
             Generation = data.Generation,

@@ -21,6 +21,11 @@ public sealed class JoinFuzzTests
     [Fact]
     public Task CallsWithoutACertificate_NeverFailInternally_AndNeverAdmitAStranger() => Fuzzer.RunAsync(Target.StartAsync);
 
+    private sealed class FormationFeature(ServerServiceDefinition service) : BuiltInFeature
+    {
+        public override void AddTo(BuiltInContext manager) => manager.OwnServices.Add(service);
+    }
+
     // The first byte selects the call.
     private sealed class Target(SwarmNode manager, IRpcConnection stranger) : IFuzzTarget
     {
@@ -61,6 +66,7 @@ public sealed class JoinFuzzTests
         {
             var mailboxes = new ThreadPoolMailboxFactory();
             InMemoryHost host = new InMemoryNetwork().AddHost("manager", mailboxes.Create("network"));
+            var formation = new FormationCalls(PeersTests.Secret, host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
             var manager = new SwarmNode(
                 new SwarmNodeOptions { Addresses = { Listen = Address }, StartTimeout = TestLimits.Hang },
                 new SwarmNodeDependencies
@@ -72,14 +78,10 @@ public sealed class JoinFuzzTests
                     Transport = new InMemoryNodeTransport(host, mailboxes.Create("services")),
                     Manager = new()
                     {
-                        Services =
+                        EnabledFeatures =
                         [
-                            new FormationCalls(
-                                PeersTests.Secret,
-                                host,
-                                OperatingSystemCertificateIssuer.Instance,
-                                TimeProvider.System
-                            ).Serve(new(CreateCredentials()), static () => new()),
+                            .. SwarmManager.DefaultFeatures,
+                            new FormationFeature(formation.Serve(new(CreateCredentials()), static () => new())),
                         ],
                     },
                 }

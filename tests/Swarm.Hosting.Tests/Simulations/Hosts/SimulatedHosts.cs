@@ -207,6 +207,10 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             Loop.RunFor(left < CheckInterval ? left : CheckInterval);
             _rules.Observe();
             Require(Broadcast.Violation is null, Broadcast.Violation!);
+
+            // Jobs are isolated like any other feature, so a bug in them would otherwise be retried unnoticed.
+            IReadOnlyList<string> faults = FindLeader()?.Node.Manager?.ExtensionProblems ?? [];
+            Require(faults.Count == 0, string.Join("; ", faults));
         }
     }
 
