@@ -194,7 +194,7 @@ public sealed class TaskPlacer
         {
             if (candidates.Take() is not { } node)
             {
-                return reserveFailure ?? (only is null ? group.Explain() : null);
+                return reserveFailure is null && only is null ? group.Explain() : reserveFailure;
             }
 
             PlacementDecision decision = Decide(task, node, context);
