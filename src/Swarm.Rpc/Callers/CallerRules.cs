@@ -37,7 +37,7 @@ public abstract class CallerRules
 
     /// <summary>
     /// Gets or sets a function that returns which callers may call a method. The default, <see cref="MethodRoles.Of"/>, supports only the
-    /// methods of the Swarm API. To serve other methods, set your own function.
+    /// orchestrator's methods. To include jobs and other features, use <c>SwarmManager.GetAllowedCallers</c>.
     /// </summary>
     public Func<string, AllowedCallers> Roles { get; set; } = MethodRoles.Of;
 
