@@ -93,7 +93,9 @@ public sealed class FeatureApiTests
         world.Add("controller-bug");
         AssertDegraded(world.Leader, "controller 'filler' of feature 'notes'");
         world.Await(world.Context.SubmitAsync("test", static tx => tx.Remove<Resource>("controller-bug")));
-        world.RunFor(5);
+
+        // A controller stays in health until it has been quiet for a minute.
+        world.RunFor(65);
 
         Assert.Empty(world.Leader.Node.Manager!.ExtensionProblems);
         Assert.Equal(term, world.Context.LeadingTerm);
