@@ -13,6 +13,8 @@ public sealed class CrashLoopTests
 
     public static MatrixTheoryData<string, bool, int> Scenarios => new([Key, Leader, Replica], [true, false], [1, 2]);
 
+    public static MatrixTheoryData<bool, int> VolumesAndSeeds => new([true, false], [1, 2, 3, 4, 5, 6]);
+
     [Theory]
     [Slow]
     [MemberData(nameof(Scenarios))]
@@ -168,11 +170,10 @@ public sealed class CrashLoopTests
 
     [Theory]
     [Slow]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void OneMachineKeepsCrashing_ItsWorkMovesAway_AndIsNotQuarantined(bool hasVolumes)
+    [MemberData(nameof(VolumesAndSeeds))]
+    public void OneMachineKeepsCrashing_ItsWorkMovesAway_AndIsNotQuarantined(bool hasVolumes, int seed)
     {
-        using var world = new CrashWorld(1, hasVolumes) { RestartAfter = 0.1 };
+        using var world = new CrashWorld((ulong)seed, hasVolumes) { RestartAfter = 0.1 };
         world.Start(hosts: 3);
         string[] all = world.Running;
         SimulatedMachine faulty = world.HostOf(Replica);
@@ -185,7 +186,7 @@ public sealed class CrashLoopTests
         }
 
         world.RunFor(120);
-        Assert.DoesNotContain("quarantined", world.History, StringComparison.Ordinal);
+        Assert.False(world.History.Contains("quarantined", StringComparison.Ordinal), world.History);
         Assert.Equal(all, world.Running);
     }
 

@@ -97,7 +97,7 @@ internal static class ClaimPlacement
 
             // Otherwise one faulty machine could get innocent work quarantined.
             int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
-                ? candidates.Max(host => suspects!.FindObstacle(claim, host) == WaitReason.Quorum ? 0 : GetDistanceFromCrash(claim, host))
+                ? candidates.Max(host => suspects!.IsWorthWaitingFor(host) ? GetDistanceFromCrash(claim, host) : 0)
                 : 0;
             int? best = null;
             long bestCost = long.MaxValue;
@@ -172,7 +172,7 @@ internal static class ClaimPlacement
     private static QueueLimits.Types.Rate? Combine(QueueLimits.Types.Rate? a, QueueLimits.Types.Rate? b) =>
         a is null || b is null ? a ?? b : new() { Count = Math.Min(a.Count, b.Count), PeriodMs = Math.Max(a.PeriodMs, b.PeriodMs) };
 
-    // 0 for the same node, 1 for another node on the same machine, 2 for another machine.
+    // 0 for the same node, 1 for another node that may be on the same machine, 2 for another machine.
     private static int GetDistanceFromCrash(ClaimEntry claim, HostIndex host)
     {
         if (host.Lease.NodeId == claim.FailedNodeId)
@@ -180,7 +180,7 @@ internal static class ClaimPlacement
             return 0;
         }
 
-        return host.Node.Hostname == claim.CrashedHost ? 1 : 2;
+        return host.Node.Hostname is null || host.Node.Hostname == claim.CrashedHost ? 1 : 2;
     }
 
     private static bool CanRead(HostIndex host, ClaimEntry claim) => !claim.UnreadableBy.Contains(host.Lease.ProcessId);

@@ -84,6 +84,12 @@ internal sealed class SuspectPlacement
         return !protectsQuorum || CanLose(host.Lease.NodeId, isJob) ? WaitReason.None : WaitReason.Quorum;
     }
 
+    /// <summary>Gets whether a host could take a suspect key or leader-only work once running probations and promotions are over.</summary>
+    public bool IsWorthWaitingFor(HostIndex host) =>
+        !_isEphemeral
+        || CanLose(host.Lease.NodeId, isJob: false, ignoreProbations: true)
+        || (_members.Count > 1 && _state.All<Node>().Any(IsReplacementManager));
+
     /// <summary>Gets whether a suspect replica can start on its node. Replicas of the same service share a trial.</summary>
     public bool CanStart(ClusterTask replica, ReplicaCrashes crashes) =>
         !(crashes.NeedsIsolation && _trials.TryGetValue(replica.NodeId, out Trial trial) && trial.ServiceId != replica.ServiceId)
@@ -119,6 +125,12 @@ internal sealed class SuspectPlacement
         }
     }
 
+    // A machine without a volume returns as a worker. Until its promotion, it is the only host that the cluster could afford to lose.
+    private bool IsReplacementManager(Node node) =>
+        !_present.Contains(node.Id)
+        && !HostNode.Of(node).SeemsLost
+        && (node.Spec?.DesiredRole == NodeRole.Manager || ManagerCandidates.IsCandidate(node));
+
     // The end of a lease shows the loss of a host earlier than the status of its node.
     private bool IsPresent(ManagerMember member, IReadOnlyCollection<HostIndex> hosts) =>
         member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable, IsLearner: false }
@@ -127,7 +139,7 @@ internal sealed class SuspectPlacement
         && !node.HasAnnouncedStop()
         && hosts.Where(host => host.Lease.NodeId == node.Id).MaxBy(static host => host.Lease.Position) is not { Lease.HasEnded: true };
 
-    private bool CanLose(string nodeId, bool isJob)
+    private bool CanLose(string nodeId, bool isJob, bool ignoreProbations = false)
     {
         if (_state.Get<Node>(nodeId) is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
         {
@@ -135,7 +147,7 @@ internal sealed class SuspectPlacement
         }
 
         IEnumerable<string> remaining = _present.Where(id => id != nodeId);
-        if (_isEphemeral)
+        if (_isEphemeral && !ignoreProbations)
         {
             // A suspect job can run for hours, so only other jobs wait for more than its probation.
             remaining = remaining
