@@ -92,7 +92,10 @@ internal static class ClaimRecords
 
     /// <summary>Gets the bytes with which a claim counts for the limits.</summary>
     public static int GetSize(Resource resource, Claim claim) =>
-        GetSize(resource) + (GetGroup(claim).Length > 0 ? IndexBytes : 0) + (claim.Job is { Partition.Length: > 0 } ? IndexBytes : 0);
+        GetSize(resource)
+        - GetClearedCrashBytes(claim)
+        + (GetGroup(claim).Length > 0 ? IndexBytes : 0)
+        + (claim.Job is { Partition.Length: > 0 } ? IndexBytes : 0);
 
     /// <summary>Gets the name shared by claims that run one at a time: a job's group or a lock's name. Empty if there is none.</summary>
     public static string GetGroup(Claim claim) => claim.Job?.Group ?? claim.Lock?.Name ?? "";
@@ -126,6 +129,12 @@ internal static class ClaimRecords
     public static string GetScheduleId(string scheduleId) => "schedule/" + scheduleId;
 
     public static string GetBatchId(string job) => "batch/" + job;
+
+    // A key keeps the time of its last host loss forever. Counting those few bytes would let one outage fill a quota for good.
+    private static int GetClearedCrashBytes(Claim claim) =>
+        claim.Crashes is { } crashes && claim.CountLostHosts() == 0
+            ? CodedOutputStream.ComputeTagSize(Claim.CrashesFieldNumber) + CodedOutputStream.ComputeMessageSize(crashes)
+            : 0;
 
     private static bool HasMatchingRecord(Claim claim) =>
         ClaimRules.Of(claim.Work) switch

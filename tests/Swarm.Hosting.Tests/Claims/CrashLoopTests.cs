@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Claims;
 
@@ -51,6 +52,26 @@ public sealed class CrashLoopTests
             );
         Assert.Equal(poison == Replica, reasons.Any(static reason => reason.Contains("is quarantined", StringComparison.Ordinal)));
         Assert.All(world.Machines, host => Assert.Equal(cluster, host.Node.ClusterId));
+    }
+
+    [Fact]
+    public void Keys_AfterAHostLossAndTheirProbation_UseNoMoreOfTheirQuota()
+    {
+        using var world = new ClaimWorld();
+        world.Start();
+        for (int i = 0; i < 30; i++)
+        {
+            world.Call(0, c => c.Keys.AddAsync($"{i}"));
+        }
+
+        world.RunFor(5);
+        long before = ClaimRecords.GetCounters(world.State).OtherBytes;
+
+        world.Kill(world.Machines[2]);
+        world.RunFor(60);
+
+        Assert.Contains(world.Claims("key/tenant"), static key => key.Crashes is { LastCrashMs: > 0 });
+        Assert.Equal(before, ClaimRecords.GetCounters(world.State).OtherBytes);
     }
 
     [Theory]
