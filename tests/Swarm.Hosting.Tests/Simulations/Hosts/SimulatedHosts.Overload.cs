@@ -7,6 +7,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 // Hosts that run, but whose thread pool, CPU or disk is overloaded.
 internal sealed partial class SimulatedHosts
 {
+    // On five hosts, these keys use 75 % of their quota under SmallMemory. Health warns at 80 %, which is why their work has a short name.
     private const int DevicesOfHost = 150;
     private const double FewCpus = 0.25;
 

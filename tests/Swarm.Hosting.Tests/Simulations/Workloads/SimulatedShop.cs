@@ -51,7 +51,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
     /// <summary>Gets the number of devices that run. The start of each of them costs CPU time.</summary>
     public int Devices =>
-        _holders.Count(static h => h.Name.StartsWith("key/device/", StringComparison.Ordinal) && !h.Stop.IsCancellationRequested);
+        _holders.Count(static h => h.Name.StartsWith("key/d/", StringComparison.Ordinal) && !h.Stop.IsCancellationRequested);
 
     /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
     public TimeSpan LongestGap { get; private set; }
@@ -89,7 +89,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             .AddJobQueue<Report, ReportHandler>(static queue => queue.Retention = TimeSpan.FromSeconds(1))
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
-            .AddKeyedWork<Device>("device")
+            .AddKeyedWork<Device>("d")
             .AddLocks();
         node.Services.AddHostedService<Customers>();
         AddOffice(node);
@@ -460,7 +460,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             branch.Host.Load.Spend(DeviceStartCost);
-            using Holder holder = branch.Enter($"key/device/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
+            using Holder holder = branch.Enter($"key/d/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
             await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, stoppingToken);
         }
     }
