@@ -13,6 +13,8 @@ internal abstract class BuiltInFeature : ManagerFeature
 {
     public sealed override string Name => GetType().Name;
 
+    public sealed override bool CopiesObjects => false;
+
     public override IReadOnlyList<string> BackupKinds => [];
 
     public override IReadOnlyList<string> PrivateKinds => [];

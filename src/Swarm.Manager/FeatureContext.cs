@@ -99,8 +99,7 @@ public sealed class FeatureContext
     /// <summary>Runs a transaction on the leader, and waits until it is committed.</summary>
     /// <param name="name">A short name for logs and traces.</param>
     /// <param name="update">
-    /// May run twice, and must not block. Resources of the feature's own kinds are stored without being copied, so do not modify them
-    /// afterward. All other writes follow the control API's rules.
+    /// May run twice, and must not block. Writes outside the feature's own kinds follow the control API's rules.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. The change may still be committed.</param>
     /// <exception cref="SwarmException">
@@ -110,7 +109,7 @@ public sealed class FeatureContext
     public Task SubmitAsync(string name, Action<IStoreTransaction> update, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(update);
-        return Writer.SubmitAsync(name, tx => update(new AdmittedTransaction(tx, _manager.Admission, _feature)), cancellationToken);
+        return Writer.SubmitAsync(name, tx => update(Isolate(tx)), cancellationToken);
     }
 
     /// <summary>Reads one of the feature's controllers between turns. It can reflect changes that are not committed yet.</summary>
@@ -120,7 +119,9 @@ public sealed class FeatureContext
         where TController : class, IController
     {
         ArgumentNullException.ThrowIfNull(read);
-        return Writer.InspectAsync<IController, T>((any, head) => any is null ? throw LeaderErrors.NotLeader() : read(Find(), head));
+        return Writer.InspectAsync<IController, T>(
+            (any, head) => any is null ? throw LeaderErrors.NotLeader() : read(Find(), CopyingReader.For(head, _feature))
+        );
 
         TController Find() =>
             _controllers.Select(static c => c?.Running).OfType<TController>().FirstOrDefault()
@@ -171,6 +172,9 @@ public sealed class FeatureContext
         _lastFailure = new Failure(Describe($"{operation} failed with {error.GetType().Name}"), _manager.Time.GetTimestamp());
         ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);
     }
+
+    private IStoreTransaction Isolate(IStoreTransaction tx) =>
+        CopyingTransaction.For(new AdmittedTransaction(tx, _manager.Admission, _feature), _feature);
 
     private void RequireConfiguring()
     {

@@ -33,6 +33,12 @@ public abstract class ManagerFeature
     /// <summary>Gets the controller factories, which the leader calls for each term and after each failure. Default: none.</summary>
     public virtual IReadOnlyList<Func<FeatureContext, IController>> Controllers => [];
 
+    /// <summary>Gets whether the feature's controllers and transactions work on private copies of stored objects. Default: true.</summary>
+    /// <remarks>
+    /// Return false only if copying is too slow. Modifying an object that you have read or written then corrupts the leader's state.
+    /// </remarks>
+    public virtual bool CopiesObjects => true;
+
     /// <summary>Gets how many consecutive turns a controller may stay busy before it counts as failing. At least 1. Default: 1,000.</summary>
     public virtual int MaxBusyTurns => IsolatedController.MaxBusyTurns;
 

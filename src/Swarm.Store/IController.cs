@@ -11,6 +11,7 @@ namespace Swarm.Store;
 /// <para>
 /// The members below describe how a standalone <see cref="StoreWriter"/> handles exceptions. A cluster manager isolates an application's
 /// controllers instead: after any exception, it keeps leading and recreates only that controller, with exponential backoff.
+/// By default it also gives them private copies of stored objects, which they may modify and pass to <c>Update</c>.
 /// </para>
 /// </remarks>
 public interface IController

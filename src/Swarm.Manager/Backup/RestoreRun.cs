@@ -80,10 +80,10 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Resource resource && admission.Kinds.FindFeature(resource) is { } feature)
         {
-            result = feature.Merge(state.Get<Resource>(o.Id)!, resource);
+            result = feature.Merge(CopyingReader.For(state, feature).Get<Resource>(o.Id)!, resource);
             if (result.Write is { } write)
             {
-                result = new RestoreMerge(tx => write(new AdmittedTransaction(tx, admission, feature)), result.Difference);
+                result = new RestoreMerge(tx => write(Isolate(tx, feature)), result.Difference);
             }
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
@@ -97,11 +97,14 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             : result;
     }
 
+    private IStoreTransaction Isolate(IStoreTransaction tx, ManagerFeature feature) =>
+        CopyingTransaction.For(new AdmittedTransaction(tx, admission, feature), feature);
+
     private void Complete(IStoreTransaction tx)
     {
         foreach (ManagerFeature feature in admission.Kinds.Features)
         {
-            feature.OnRestored(new AdmittedTransaction(tx, admission, feature), set.State!);
+            feature.OnRestored(Isolate(tx, feature), CopyingReader.For(set.State!, feature));
         }
 
         if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)

@@ -27,6 +27,9 @@ public sealed class ClaimFeature : ManagerFeature
     public override string Name => "jobs";
 
     /// <inheritdoc/>
+    public override bool CopiesObjects => false;
+
+    /// <inheritdoc/>
     public override IReadOnlyList<string> ResourceKinds =>
         [.. BackupKinds, ClaimRecords.LeaseKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
 

@@ -11,7 +11,7 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
     : IControllerContext,
         IControllerInitContext
 {
-    public IStoreReader Head => inner.Head;
+    public IStoreReader Head => CopyingReader.For(inner.Head, owner);
 
     public DateTimeOffset Now => inner.Now;
 
@@ -49,7 +49,7 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
             {
                 var admitted = new AdmittedTransaction(tx, admission, owner);
                 isInCallback = true;
-                update(admitted);
+                update(CopyingTransaction.For(admitted, owner));
                 isInCallback = false;
                 if (admitted.ReusesSpecVersion)
                 {

@@ -92,7 +92,7 @@ internal sealed class IsolatedController : IController, IDisposable
         {
             try
             {
-                _instance!.OnChanged(change, head);
+                CopyingReader.Notify(_instance!, change, head, _owner);
             }
             catch (Exception e)
             {

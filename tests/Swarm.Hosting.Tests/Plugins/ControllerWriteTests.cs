@@ -42,6 +42,47 @@ public sealed class ControllerWriteTests
     }
 
     [Fact]
+    public void Update_ObjectModifiedInPlace_GoesThroughAdmission()
+    {
+        _world.Create("web", 0);
+
+        Rejects(ControlRules.ServiceRename, tx => Modify(tx, static s => s.Annotations.Name = "other"));
+        Assert.Null(Write(tx => Modify(tx, static s => s.Replicated.Replicas = 2)));
+
+        _world.Until(() => _world.Running("web").Length == 2);
+        Assert.Equal("web", Web(_world.State).Spec.Annotations.Name);
+
+        static void Modify(IStoreTransaction tx, Action<ServiceSpec> change)
+        {
+            Service web = Web(tx);
+            change(web.Spec);
+            tx.Update(web);
+        }
+    }
+
+    [Fact]
+    public void Update_CopyThatWentStaleInTheSameEntry_IsRejected() =>
+        Rejects(ControlRules.ObjectSequence, static tx =>
+        {
+            CreateAll(tx);
+            Service stale = Web(tx);
+            ChangeWeb(tx, static s => s.Annotations.Labels["k"] = "v");
+            tx.Update(stale);
+        });
+
+    [Fact]
+    public void Controller_ModifiesEverythingItReads_LeavesTheStoreIntact()
+    {
+        var world = new ExtendedCluster(new() { Controllers = [static () => new MutatingController()] });
+        world.Create("web");
+        world.Until(() => world.Running("web").Length == 1);
+
+        Assert.False(Web(world.State).Spec.Annotations.Labels.ContainsKey("mutated"));
+        Assert.NotEqual(0UL, Web(world.State).Meta.Version.Index);
+        Assert.Empty(world.Node.Manager!.ExtensionProblems);
+    }
+
+    [Fact]
     public void Update_EqualSpec_WritesNothing()
     {
         _world.Create("web", 0);
@@ -101,7 +142,6 @@ public sealed class ControllerWriteTests
         Rejects(ControlRules.WriteManagedField, tx => tx.Update(Web(tx).WithSpecVersion(new ObjectVersion())));
         Rejects(ControlRules.WriteManagedField, tx => tx.Update(node.WithRole(NodeRole.Worker)));
         Rejects(ControlRules.WriteManagedField, tx => tx.Update(tx.GetByName<Resource>("a")!.WithKind(revision.Kind)));
-        Rejects(ControlRules.WriteInPlace, tx => tx.Update(Web(tx)));
         Rejects(ControlRules.ObjectSequence, tx => tx.Update(stale.WithSpec(stale.Spec.Clone())));
         Rejects(ControlRules.ServiceRename, tx => ChangeWeb(tx, static s => s.Annotations.Name = "other"));
         Rejects(ControlRules.NetworkFound, tx => ChangeWeb(tx, static s => s.Task.Networks[0].Target = "missing"));
@@ -204,5 +244,29 @@ public sealed class ControllerWriteTests
     {
         _reconcile?.Invoke(context);
         return false;
+    }
+
+    private sealed class MutatingController : IController
+    {
+        public string Name => "mutating";
+
+        public void Initialize(IControllerInitContext context) { }
+
+        public void OnChanged(in StoreChange change, IStoreReader head) => Mutate([change.Old, change.New, Web(head)]);
+
+        public bool Reconcile(IControllerContext context)
+        {
+            Mutate(context.Head.All<Service>());
+            return false;
+        }
+
+        private static void Mutate(IEnumerable<IStoreObject?> objects)
+        {
+            foreach (Service service in objects.OfType<Service>())
+            {
+                service.Spec.Annotations.Labels["mutated"] = "yes";
+                service.Meta.Version.Index = 0;
+            }
+        }
     }
 }

@@ -79,6 +79,24 @@ public sealed class FeatureApiTests
     }
 
     [Fact]
+    public void OwnResource_ModifiedAfterAWriteOrRead_IsUnchangedInTheStore()
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+
+        world.Await(
+            world.Context.SubmitAsync("test", static tx =>
+            {
+                Resource note = NoteFeature.Create("note");
+                tx.Create(note);
+                note.Annotations.Labels["written"] = "yes";
+                tx.Get<Resource>("note")!.Annotations.Labels["read"] = "yes";
+            })
+        );
+
+        Assert.Empty(world.State.Get<Resource>("note")!.Annotations.Labels);
+    }
+
+    [Fact]
     public void Bugs_AreNamedInHealth_AndDoNotEndTheTerm()
     {
         using NoteWorld world = new NoteWorld().With("leader");

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Copies objects in both directions, so that extension code never shares an instance with the store.</summary>
+internal sealed class CopyingTransaction : CopyingReader, IStoreTransaction
+{
+    private readonly IStoreTransaction _tx;
+
+    private CopyingTransaction(IStoreTransaction tx)
+        : base(tx) => _tx = tx;
+
+    public ulong EntryIndex => _tx.EntryIndex;
+
+    public Timestamp Now => _tx.Now.Clone();
+
+    public SeededRandom Random => _tx.Random;
+
+    public IIdGenerator Ids => _tx.Ids;
+
+    /// <summary>Wraps a transaction, unless the feature that will use it has opted out.</summary>
+    public static IStoreTransaction For(IStoreTransaction tx, ManagerFeature? owner) =>
+        owner is { CopiesObjects: false } ? tx : new CopyingTransaction(tx);
+
+    public void Create<T>(T o)
+        where T : class, IStoreObject => _tx.Create(CopyForWrite(o));
+
+    public void Restore<T>(T o)
+        where T : class, IStoreObject => _tx.Restore(CopyForWrite(o));
+
+    public void Update<T>(T o)
+        where T : class, IStoreObject => _tx.Update(CopyForWrite(o));
+
+    public void Remove<T>(string id)
+        where T : class, IStoreObject => _tx.Remove<T>(id);
+}
