@@ -357,6 +357,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             Problem = () => Problem,
             DescribeNetworks = limit => _networks.DescribeAsync(limit),
             DescribeVolumes = _volumes.DescribeAsync,
+            GetTaskIds = () => _tasks.Snapshot().Select(static task => task.Task.Id),
             OnReconciled = () => _tasks.ContinueWaiting(),
         };
 

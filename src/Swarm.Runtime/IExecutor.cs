@@ -78,11 +78,14 @@ public interface IExecutor
         Task.CompletedTask;
 
     /// <summary>
-    /// Stops and removes the work of tasks that the node no longer has. The agent calls this method once, after a manager has sent the tasks
+    /// Stops and removes the work of tasks that the node no longer has. The agent calls this method after a manager has sent the tasks
     /// of the node. Until then, the work of unknown tasks continues, because the list on the disk of the node can be lost or old. During
     /// the call, tasks from this list can already have controllers. The agent creates all other controllers of this executor after the call
     /// has ended. The node also calls this method without ids when it has left its cluster.
     /// </summary>
+    /// <remarks>
+    /// If the call throws, the agent retries it with an updated list after 1 second, doubling up to 1 minute. Tasks can start in between.
+    /// </remarks>
     /// <param name="knownTaskIds">The ids of all tasks that the node has. Their work is kept.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when no work of other tasks runs.</returns>

@@ -27,6 +27,9 @@ internal sealed partial class ExecutorSet(
     // result.
     private const int DescribeTimeouts = 3;
 
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
+
     private readonly Entry[] _entries =
     [
         .. executors.Select(executor => new Entry(
@@ -49,6 +52,9 @@ internal sealed partial class ExecutorSet(
 
     /// <summary>Called when an executor has removed the leftovers of old tasks. Now it can get tasks.</summary>
     internal Action OnReconciled { get; init; } = static () => { };
+
+    /// <summary>Gets the ids of the agent's current tasks, whose work a retried cleanup must keep.</summary>
+    internal required Func<IEnumerable<string>> GetTaskIds { get; init; }
 
     /// <summary>
     /// Describes what the networks add to the node. The token ends the wait for them. Returns null if they have not described themselves yet.
@@ -122,7 +128,7 @@ internal sealed partial class ExecutorSet(
         }
     }
 
-    /// <summary>Stops and removes what unknown tasks left behind. The executors log their errors and try again at the next start.</summary>
+    /// <summary>Stops and removes what unknown tasks left behind. Failures are retried in the background, with backoff.</summary>
     /// <param name="knownTaskIds">The ids of all tasks that the agent knows.</param>
     /// <param name="stopping">
     /// Cancelled when the agent stops. Otherwise an executor that is still busy could remove the tasks of the next agent.
@@ -133,7 +139,7 @@ internal sealed partial class ExecutorSet(
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) =>
         LimitedWait.ForAllAsync(
-            [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, stopping))],
+            [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, attempt: 1, stopping))],
             options.RpcTimeout,
             mailbox.Time
         );
@@ -204,17 +210,40 @@ internal sealed partial class ExecutorSet(
         return own;
     }
 
-    private async Task ReconcileAsync(Entry entry, IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping)
+    private async Task ReconcileAsync(Entry entry, IReadOnlyCollection<string> initialIds, int attempt, CancellationToken stopping)
     {
+        // A retry keeps the initial ids too, because the first assignments may still be waiting for a slower executor.
+        IReadOnlyCollection<string> knownTaskIds = attempt == 1 ? initialIds : [.. initialIds.Union(GetTaskIds())];
         _reconciling.Add(entry.Name);
         using var guard = new CancellationGuard(e => LogFailed(logger, entry.Name, "cancel its cleanup", e.Message), stopping);
-        await entry.Calls.CallAsync(
+        string error = await entry.Calls.CallAsync(
             "remove leftovers of old tasks",
             (executor, _) => executor.ReconcileAsync(knownTaskIds, guard.Token),
             Timeout.InfiniteTimeSpan
         );
         _reconciling.Remove(entry.Name);
         OnReconciled();
+        if (stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
+        entry.CleanupProblem = error.Length == 0 ? "" : $"could not clean up old tasks: {error}";
+        ReportProblems();
+        if (error.Length > 0)
+        {
+            mailbox.Observe(RetryAsync());
+        }
+
+        // The executor accepts tasks between attempts, so that one stuck leftover cannot take it out of service.
+        async Task RetryAsync()
+        {
+            await LimitedWait.DelayAsync(ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, attempt), mailbox.Time, stopping);
+            if (!stopping.IsCancellationRequested)
+            {
+                await ReconcileAsync(entry, initialIds, attempt + 1, stopping);
+            }
+        }
     }
 
     private void Change(string what, Func<IExecutor, CancellationToken, Task> call)
@@ -254,6 +283,9 @@ internal sealed partial class ExecutorSet(
         /// <summary>The last reported value of <see cref="Describing"/>.</summary>
         public string? Problem { get; set; }
 
+        /// <summary>Why the latest cleanup of old tasks failed. Empty if it did not.</summary>
+        public string CleanupProblem { get; set; } = "";
+
         /// <summary>The last reported result of <see cref="FindProblem"/>.</summary>
         public string? ReportedProblem { get; set; }
 
@@ -261,7 +293,8 @@ internal sealed partial class ExecutorSet(
         public string? FindProblem()
         {
             string? described = Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label);
-            return Array.Find([Problem, described, calls.Problem, monitored.Problem], static problem => problem?.Length > 0) ?? Problem;
+            string?[] problems = [Problem, described, calls.Problem, monitored.Problem, CleanupProblem];
+            return Array.Find(problems, static problem => problem?.Length > 0) ?? Problem;
         }
     }
 }

@@ -11,6 +11,7 @@ public sealed class ExecutorFaultTests
     [InlineData("Describe")]
     [InlineData("null Describe")]
     [InlineData("Configure")]
+    [InlineData("Reconcile")]
     [InlineData("CanRun")]
     [InlineData("Create")]
     [InlineData("null Create")]
@@ -76,7 +77,8 @@ public sealed class ExecutorFaultTests
 
         public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) => Return("Create", this);
 
-        public Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken) =>
+            Return("Reconcile", Task.CompletedTask);
 
         public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken) => Task.CompletedTask;
 
