@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A feature of the orchestrator itself. It can take part in admission, and its code is not isolated. Stateless.</summary>
+/// <summary>A feature of the orchestrator itself. It can take part in admission, and its code is not isolated. One per manager.</summary>
 /// <remarks>The rules run in the store's writer, so they must be pure functions of their arguments.</remarks>
 internal abstract class BuiltInFeature : ManagerFeature
 {

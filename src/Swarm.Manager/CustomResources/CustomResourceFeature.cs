@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>The application's own resource kinds, and their reconcilers.</summary>
 internal sealed class CustomResourceFeature : BuiltInFeature
 {
+    private readonly CustomResourceUsage _usage = new();
+
     public override IReadOnlyList<string> ResourceKinds => [CustomResourceData.StoredKind];
 
     public override IReadOnlyList<string> BackupKinds => ResourceKinds;
@@ -24,12 +27,15 @@ internal sealed class CustomResourceFeature : BuiltInFeature
 
         // Shared by all leadership terms, because a hung call can outlive its term.
         var calls = new ApplicationCalls(manager.Mailboxes);
-        manager.AddReactor(mailbox, () => new ReconcilerReactor<TSpec, TStatus>(kind, reconciler, options, manager, mailbox, calls));
+        CustomResourceUsage usage = manager.Admission.Features.OfType<CustomResourceFeature>().Single()._usage;
+        manager.AddReactor(mailbox, () => new ReconcilerReactor<TSpec, TStatus>(kind, reconciler, options, manager, mailbox, calls, usage));
     }
+
+    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) => [() => _usage];
 
     public override void AddTo(BuiltInContext manager)
     {
-        manager.LeaderServices.Add(CustomResources.BindService(new CustomResourceService(manager.Writer)));
+        manager.LeaderServices.Add(CustomResources.BindService(new CustomResourceService(manager.Writer, _usage)));
         foreach (Action<BuiltInContext> add in manager.Options.Reconcilers.Values)
         {
             add(manager);

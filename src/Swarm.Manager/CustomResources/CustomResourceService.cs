@@ -13,7 +13,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service through which clients write custom resources. It never writes a status. Thread-safe.</summary>
-internal sealed class CustomResourceService(StoreWriter writer) : CustomResources.CustomResourcesBase
+internal sealed class CustomResourceService(StoreWriter writer, CustomResourceUsage usage) : CustomResources.CustomResourcesBase
 {
     private const int MaxJsonBytes = 64 * 1024;
 
@@ -43,16 +43,12 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
     {
         string storedName = GetStoredName(request.Kind, request.Name);
         RequireValidJson("spec", request.Spec);
-        var usage = CustomResourceUsage.Measure(writer.Committed);
         return writer.SubmitAsync<Resource>(
             "PutCustomResource",
             tx =>
             {
                 StringValue id = Receipts.WriteOnce(tx, context, () =>
-                    new StringValue
-                    {
-                        Value = request.Id.Length == 0 ? Create(tx, storedName, request, usage) : Update(tx, storedName, request, usage),
-                    }
+                    new StringValue { Value = request.Id.Length == 0 ? Create(tx, storedName, request) : Update(tx, storedName, request) }
                 );
                 Resource written = tx.Get<Resource>(id.Value) ?? throw NotFound(request.Kind, request.Name);
                 return _ => written;
@@ -75,7 +71,7 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
         );
     }
 
-    private static string Create(IStoreTransaction tx, string storedName, PutCustomResourceRequest request, CustomResourceUsage usage)
+    private string Create(IStoreTransaction tx, string storedName, PutCustomResourceRequest request)
     {
         if (tx.GetByName<Resource>(storedName) is { } existing)
         {
@@ -92,7 +88,7 @@ internal sealed class CustomResourceService(StoreWriter writer) : CustomResource
         return id;
     }
 
-    private static string Update(IStoreTransaction tx, string storedName, PutCustomResourceRequest request, CustomResourceUsage usage)
+    private string Update(IStoreTransaction tx, string storedName, PutCustomResourceRequest request)
     {
         if (tx.GetByName<Resource>(storedName) is not { Kind: CustomResourceData.StoredKind } stored || stored.Id != request.Id)
         {

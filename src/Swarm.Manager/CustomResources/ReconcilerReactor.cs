@@ -20,7 +20,8 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     ReconcilerOptions options,
     BuiltInContext manager,
     Mailbox mailbox,
-    ApplicationCalls calls
+    ApplicationCalls calls,
+    CustomResourceUsage usage
 ) : IReactor, IAsyncDisposable
     where TSpec : class
     where TStatus : class
@@ -187,7 +188,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
             }
             else
             {
-                await CallAndStoreAsync(kind.Read(stored)!, CustomResourceData.Read(stored).Status);
+                await CallAndStoreAsync(kind.Read(stored)!);
             }
         }
         catch (Exception e)
@@ -203,25 +204,39 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
         mailbox.Post(Pump);
     }
 
-    private async Task CallAndStoreAsync(CustomResource<TSpec, TStatus> resource, string oldStatus)
+    private async Task CallAndStoreAsync(CustomResource<TSpec, TStatus> resource)
     {
         (string Status, TimeSpan? RequeueAfter) result = ("", null);
         try
         {
             await calls.RunAsync(resource.Name, async token => result = await CallAsync(resource, token), options.Timeout, _stop.Token);
-            if (Encoding.UTF8.GetByteCount(result.Status) > Encoding.UTF8.GetByteCount(oldStatus))
-            {
-                CustomResourceUsage.Measure(manager.Writer.Committed).RequireRoom(isNew: false);
-            }
         }
         catch (Exception e) when (!_stop.IsCancellationRequested)
         {
-            string error = Describe(e);
-            await UpdateAsync(resource.Id, data => data.Error = data.Generation == resource.Generation ? error : data.Error);
-            Fail(resource.Name, e);
+            await StoreErrorAsync(resource, e);
             return;
         }
 
+        try
+        {
+            await StoreResultAsync(resource, result.Status);
+            _queue.OnSucceeded(resource.Name, result.RequeueAfter, _clock.Now);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.ResourceExhausted)
+        {
+            await StoreErrorAsync(resource, e);
+        }
+    }
+
+    private async Task StoreErrorAsync(CustomResource<TSpec, TStatus> resource, Exception error)
+    {
+        string message = Describe(error);
+        await UpdateAsync(resource.Id, data => data.Error = data.Generation == resource.Generation ? message : data.Error);
+        Fail(resource.Name, error);
+    }
+
+    private async Task StoreResultAsync(CustomResource<TSpec, TStatus> resource, string status)
+    {
         if (resource.IsDeleting)
         {
             await WriteAsync(resource.Id, static (tx, stored) => tx.Remove<Resource>(stored.Id));
@@ -230,13 +245,16 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
         {
             await UpdateAsync(resource.Id, data =>
             {
-                data.Status = result.Status;
+                if (Encoding.UTF8.GetByteCount(status) > Encoding.UTF8.GetByteCount(data.Status))
+                {
+                    usage.RequireRoom(isNew: false);
+                }
+
+                data.Status = status;
                 data.ObservedGeneration = resource.Generation;
                 data.Error = "";
             });
         }
-
-        _queue.OnSucceeded(resource.Name, result.RequeueAfter, _clock.Now);
     }
 
     // Runs outside the mailbox. Serialization belongs here, because property getters and converters are application code too.

@@ -291,6 +291,55 @@ public sealed class ReconcilerTests : IDisposable
     public void FullCluster_RejectsNewResources_UntilOneIsRemoved(int count, int bytes, int perEntry)
     {
         _world.Start();
+        Fill(count, bytes, perEntry);
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => _world.Create("a")).Code);
+        _world.Call(static c => c.Resources.RemoveAsync(new ResourceKind<string, string>("filler"), "0"));
+        _world.Create("a");
+        _world.UntilReconciled("a");
+    }
+
+    [Fact]
+    public void ConcurrentCreates_AfterARestart_StopExactlyAtTheLimit()
+    {
+        _world.Start();
+        Fill(CustomResourceUsage.MaxCount - 2, bytes: 1, perEntry: 2000);
+        _world.Redeploy(AddWidgets);
+        _world.Create("first");
+
+        Mailbox caller = _world.Leader.Host.Create("callers");
+        List<Task> creates = [];
+        for (int i = 0; i < 10; i++)
+        {
+            string name = $"w{i}";
+            creates.Add(caller.RunAsync(() => _world.Leader.Node.Client.Resources.CreateAsync(Widgets, name, new WidgetSpec(1))));
+        }
+
+        _world.Until(() => creates.TrueForAll(static create => create.IsCompleted));
+
+        Assert.Equal(9, creates.Count(c => c.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.ResourceExhausted }));
+        Assert.Equal(CustomResourceUsage.MaxCount, _world.State.ResourcesByKind(CustomResourceData.StoredKind).Count());
+    }
+
+    [Fact]
+    public void FullCluster_RejectsALargerStatus_AndStoresTheError()
+    {
+        _world.Start().Create("a");
+        _world.UntilReconciled("a");
+        Fill(CustomResourceUsage.MaxMebibytes * 2, bytes: 512 * 1024, perEntry: 1);
+        _world.OnCall = static call =>
+        {
+            call.Note = "larger";
+            return Task.CompletedTask;
+        };
+
+        _world.Until(() => _world.Find("a")!.Error is not null);
+
+        Assert.Equal("", _world.Find("a")!.Status!.Note);
+    }
+
+    private void Fill(int count, int bytes, int perEntry)
+    {
         var data = new CustomResourceData { Spec = new string('1', bytes) };
         foreach (int[] chunk in Enumerable.Range(0, count).Chunk(perEntry))
         {
@@ -302,11 +351,6 @@ public sealed class ReconcilerTests : IDisposable
                 )
             );
         }
-
-        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => _world.Create("a")).Code);
-        _world.Call(static c => c.Resources.RemoveAsync(new ResourceKind<string, string>("filler"), "0"));
-        _world.Create("a");
-        _world.UntilReconciled("a");
     }
 
     private sealed class ThrowingReactor : IReactor
