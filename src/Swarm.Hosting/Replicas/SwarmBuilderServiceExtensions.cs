@@ -43,6 +43,7 @@ public static class SwarmBuilderServiceExtensions
     /// stops. To prevent this for one service, use <c>service => service.Rebalance(false)</c>.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The name is empty, the number of copies is negative, or the version is not valid.</exception>
+    /// <exception cref="InvalidOperationException">No version was passed, and the application's own version is not valid.</exception>
     /// <exception cref="SwarmException">
     /// A setting of the service is not valid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
     /// </exception>
@@ -80,6 +81,7 @@ public static class SwarmBuilderServiceExtensions
     /// <para>Tasks of the in-process executor run only on nodes whose program declares the service with the same version.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The version is not valid.</exception>
+    /// <exception cref="InvalidOperationException">No version was passed, and the application's own version is not valid.</exception>
     public static ISwarmBuilder DeclareService(this ISwarmBuilder builder, ServiceSpec spec, string? version = null)
     {
         ArgumentNullException.ThrowIfNull(builder);

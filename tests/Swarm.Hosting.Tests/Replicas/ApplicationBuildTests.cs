@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
+using System.Reflection.Emit;
 using Swarm.Api;
 
 namespace Swarm.Hosting.Tests.Work;
@@ -34,6 +36,27 @@ public sealed class ApplicationBuildTests
     [InlineData("1.0.0-")]
     [InlineData("1.0.0-a b")]
     public void ParseVersion_InvalidVersion_ReturnsNull(string? text) => Assert.Null(ApplicationBuild.ParseVersion(text));
+
+    [Theory]
+    [InlineData("", "3.1.0")]
+    [InlineData("1.4.0-rc.1+a_b", "1.4.0-rc.1")]
+    public void FindVersion_PrefersTheInformationalVersion(string version, string expected) =>
+        Assert.Equal(expected, ApplicationBuild.FindVersion(CreateAssembly(version)).ToNormalizedString());
+
+    [Fact]
+    public void FindVersion_InvalidInformationalVersion_ThrowsAndNamesIt()
+    {
+        Exception error = Assert.Throws<InvalidOperationException>(() => ApplicationBuild.FindVersion(CreateAssembly("nightly-42")));
+
+        Assert.Contains("'nightly-42'", error.Message, StringComparison.Ordinal);
+    }
+
+    private static AssemblyBuilder CreateAssembly(string version) =>
+        AssemblyBuilder.DefineDynamicAssembly(
+            new AssemblyName("App, Version=3.1.0.0"),
+            AssemblyBuilderAccess.RunAndCollect,
+            [new CustomAttributeBuilder(typeof(AssemblyInformationalVersionAttribute).GetConstructor([typeof(string)])!, [version])]
+        );
 
     private static ServiceDeclaration Declare(string version) => new(new ServiceSpec(), ApplicationBuild.ParseVersion(version)!);
 }
