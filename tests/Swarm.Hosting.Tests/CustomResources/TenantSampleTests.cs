@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.Agent.Internal;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Runtime;
+using Swarm.Tests.Agents;
 using Tenants;
 
 namespace Swarm.Hosting.Tests.Reconcilers;
@@ -36,6 +39,40 @@ public sealed class TenantSampleTests
         world.Until(() => world.Find(TenantReconciler.Kind, "acme") is null);
         Assert.Null(world.State.GetByName<Network>(Owned));
         Assert.Null(world.State.GetByName<Service>(Owned));
+    }
+
+    [Fact]
+    public void Tenant_RemovedWhileItsTasksRun_LeavesNothingBehind()
+    {
+        List<string> calls = [];
+        var drained = new TaskCompletionSource();
+        var executor = new FakeExecutor(RuntimePlugins.Docker);
+        var networks = new FakeNetworks(calls) { Draining = (_, _) => drained.Task };
+        using var world = new ReconcilerWorld
+        {
+            Application = node =>
+            {
+                AddTenants(node);
+                node.UseExecutor(_ => executor).Services.AddSingleton<INodeNetworks>(networks);
+            },
+        };
+        Provision(world.Start(), "acme");
+        world.Until(() => world.Find(TenantReconciler.Kind, "acme")!.Status is { Running: 2 });
+        string networkId = world.State.GetByName<Network>(Owned)!.Id;
+        Assert.True(IsNodeAttached());
+
+        world.Call(static c => c.Resources.RemoveAsync(TenantReconciler.Kind, "acme"));
+        world.Until(() => world.Find(TenantReconciler.Kind, "acme") is null);
+
+        // The tasks are still draining connections, which must not block the network's removal.
+        Assert.Equal(2, executor.World.Values.Count(static work => work.IsRunning));
+        Assert.Null(world.State.Get<Network>(networkId));
+        drained.SetResult();
+        world.Until(() => world.State.Count<ClusterTask>() == 0 && !IsNodeAttached());
+        world.Until(() => executor.World.All(work => work.Value.IsRemoved && calls.Contains($"release {work.Key}")));
+        Assert.Equal(0, world.Logged("will be retried"));
+
+        bool IsNodeAttached() => world.State.All<Node>().Single().Attachments.Any(a => a.Network?.Id == networkId);
     }
 
     [Fact]
@@ -76,13 +113,12 @@ public sealed class TenantSampleTests
     }
 
     private static ReconcilerWorld Start(int managers, ulong seed = 1) =>
-        new ReconcilerWorld(seed)
-        {
-            Application = static node =>
-                node.AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o =>
-                    o.OwnerLabel = TenantReconciler.OwnerLabel
-                ),
-        }.Start(managers);
+        new ReconcilerWorld(seed) { Application = AddTenants }.Start(managers);
+
+    private static void AddTenants(ISwarmBuilder node) =>
+        node.AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o =>
+            o.OwnerLabel = TenantReconciler.OwnerLabel
+        );
 
     private static void Provision(ReconcilerWorld world, string name)
     {
