@@ -213,10 +213,11 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     {
         Require(ClaimIds.GetKind(claim.Work) == WorkKind.Queue, "you can delete only jobs");
         Require(claim.State != State.Running, claim, "delete");
+        string continuations = claim.Job is { HasFollowers: true } ? " Jobs that follow it are cancelled." : "";
         string effect =
             claim.State == State.Succeeded
                 ? "Frees its id. The history keeps its attempts, and can keep its arguments and its result."
-                : $"Deletes the job with its arguments. The history keeps its attempts.{(claim.Job.HasFollowers ? " Jobs that follow it are cancelled." : "")}";
+                : $"Deletes the job with its arguments. The history keeps its attempts.{continuations}";
         ActionPreview preview = Preview(claim, "Delete", "Delete", effect, "You cannot retry it later.");
         return new WorkPlan(preview, cancel => client.DeleteAsync(claim.Work, claim.Key, cancel), $"Deleted {ClaimIds.Describe(claim)}.");
     }

@@ -129,10 +129,16 @@ internal static class NetworkCommands
         }
     }
 
-    private static string Describe(ClusterTask task, IStoreReader state) =>
-        task.Spec?.Attachment is null
-            ? ObjectNaming.GetName(task)
-            : $"{task.DescribeAttachedContainer()} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
+    private static string Describe(ClusterTask task, IStoreReader state)
+    {
+        if (task.Spec?.Attachment is null)
+        {
+            return ObjectNaming.GetName(task);
+        }
+
+        string nodeName = state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId;
+        return $"{task.DescribeAttachedContainer()} on node {nodeName}";
+    }
 
     private static string NameOf(Node node)
     {

@@ -10,7 +10,10 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Reports custom resources for which this leader has no reconciler. Runs in its mailbox.</summary>
-/// <remarks>It polls, and only in clusters that use custom resources, because a subscription to resources would wake it for every job.</remarks>
+/// <remarks>
+/// Watching resources would wake this check for every write to any resource kind, so it polls instead. Polling starts when the cluster's
+/// first custom resource is created.
+/// </remarks>
 internal sealed partial class MissingReconcilerCheck : IReactor, IDisposable
 {
     private const string FaultKey = "missing reconcilers";
