@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
 namespace Swarm.Agent.Threading;
 
 /// <summary>
 /// Provides a token for an executor's code. An exception from one of its cancellation callbacks would otherwise surface in whatever cancels
 /// the token, which stops the node or, on a timer thread, the process.
 /// </summary>
-internal sealed class CancellationGuard : IDisposable
+internal sealed partial class CancellationGuard : IDisposable
 {
     private readonly CancellationTokenRegistration _registration;
 
@@ -33,4 +35,12 @@ internal sealed class CancellationGuard : IDisposable
     }
 
     public void Dispose() => _registration.Unregister();
+
+    [LoggerMessage(
+        EventId = 125,
+        EventName = "CancellationCallbackThrew",
+        Level = LogLevel.Error,
+        Message = "A cancellation callback registered by executor {Executor} threw an exception"
+    )]
+    public static partial void LogCallbackThrew(ILogger logger, string executor, Exception error);
 }

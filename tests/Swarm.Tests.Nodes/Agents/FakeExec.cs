@@ -15,6 +15,10 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
 
     internal ExecStart Start => start;
 
+    internal CancellationToken StartToken { get; init; }
+
+    internal CancellationToken ReadToken { get; private set; }
+
     /// <summary>The input and the other requests of the client, in order.</summary>
     internal List<string> Inputs { get; } = [];
 
@@ -50,6 +54,7 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
 
     public async Task<ExecChunk?> ReadOutputAsync(CancellationToken cancellationToken = default)
     {
+        ReadToken = cancellationToken;
         while (_chunks.Count == 0 && _exitCode is null)
         {
             await WaitAsync(cancellationToken);

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Tests.Agents;
 
@@ -11,6 +12,8 @@ namespace Swarm.Tests.Agents;
 internal sealed class FakeExecutor(string name = "fake") : IExecutor
 {
     public string RuntimeName => name;
+
+    public INodeImages? Images { get; set; }
 
     /// <summary>
     /// The work of all tasks. To simulate work that survives a crash of the agent, pass it to the executor of the next agent.
@@ -233,7 +236,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
                 return Task.FromException<ITaskExec>(failure);
             }
 
-            _work.Execs.Add(new FakeExec(start));
+            _work.Execs.Add(new FakeExec(start) { StartToken = cancellationToken });
             return Task.FromResult<ITaskExec>(_work.Execs[^1]);
         }
 

@@ -69,6 +69,8 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The programs that the node connected, in order.</summary>
     internal List<FakeExecCall> Execs { get; } = [];
 
+    internal FakeStream<Api.Ext.NodeImagesRequest> ImageRequests { get; } = new();
+
     /// <summary>The reports about the use of tasks, in order.</summary>
     internal List<Api.Ext.ReportUsageRequest> UsageReports { get; } = [];
 
@@ -171,6 +173,12 @@ internal sealed class FakeManager(string address) : CallInvoker
         }
 
         Calls.Add(method.Name);
+        if ((object)ImageRequests is IAsyncStreamReader<TResponse> images)
+        {
+            var ignored = new Rpc.Internal.StreamPart<TResponse, TRequest>(static _ => Task.CompletedTask);
+            return new(ignored, images, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
+        }
+
         var exec = new FakeExecCall();
         Execs.Add(exec);
         options.CancellationToken.Register(() => exec.Requests.End(StatusCode.Cancelled, "cancelled by the client"));

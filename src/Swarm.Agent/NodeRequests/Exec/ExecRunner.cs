@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -78,13 +79,17 @@ internal sealed partial class ExecRunner(
             return;
         }
 
+        string executor = RuntimePlugins.NameOf(task!.Machine.Task);
+        void OnCallbackError(Exception error) => CancellationGuard.LogCallbackThrew(logger, executor, error);
+        using var guard = new CancellationGuard(OnCallbackError, stopping);
+
         // The executor's code can block its thread, so everything else runs in the mailbox of the task.
-        await task!.ExecutorMailbox.RunAsync(async () =>
+        await task.ExecutorMailbox.RunAsync(async () =>
         {
             ITaskExec exec;
             try
             {
-                exec = await ((ITaskExecSource)task.Controller!).StartExecAsync(start, stopping);
+                exec = await ((ITaskExecSource)task.Controller!).StartExecAsync(start, guard.Token);
             }
             catch (Exception e)
             {
@@ -95,7 +100,7 @@ internal sealed partial class ExecRunner(
 
             await using (exec)
             {
-                await new ExecSession(exec, call, task.ExecutorMailbox).RunAsync(stopping);
+                await new ExecSession(exec, call, task.ExecutorMailbox, OnCallbackError).RunAsync(guard.Token);
             }
         });
     }

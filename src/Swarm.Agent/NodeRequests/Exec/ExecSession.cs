@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Grpc.Core;
+using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -13,7 +14,12 @@ namespace Swarm.Agent.Requests;
 /// one, so nothing is buffered here. Runs only in the mailbox of the task.
 /// </summary>
 #pragma warning disable CA1001 // The token source has no timer, and a check of the client can still use it after the end.
-internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call, Mailbox mailbox)
+internal sealed class ExecSession(
+    ITaskExec exec,
+    AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call,
+    Mailbox mailbox,
+    Action<Exception> onCallbackError
+)
 #pragma warning restore CA1001
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
@@ -25,7 +31,7 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
     /// <param name="stopping">Cancelled when the agent stops.</param>
     internal async Task RunAsync(CancellationToken stopping)
     {
-        using CancellationTokenRegistration stop = stopping.Register(_disconnected.Cancel);
+        using CancellationTokenRegistration stop = stopping.Register(Disconnect);
         Task input = CopyInputAsync();
         try
         {
@@ -42,7 +48,7 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
         }
         catch (Exception e) when (ExecRunner.IsDisconnected(e))
         {
-            _disconnected.Cancel();
+            Disconnect();
         }
         catch (Exception e)
         {
@@ -53,6 +59,8 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
         // The manager ends the call after the client has received the exit code. If this side ended the call first, output could be lost.
         await input;
     }
+
+    private void Disconnect() => CancellationGuard.Cancel(_disconnected, onCallbackError);
 
     private async Task CopyInputAsync()
     {
@@ -82,7 +90,7 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
             // The client or the manager has disconnected, or the program cannot be reached any longer.
         }
 
-        _disconnected.Cancel();
+        Disconnect();
     }
 
     // While the program does not read its input, this loop does not notice the end of the call. The writes of the other direction do.
@@ -105,7 +113,7 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
         }
         catch (Exception e) when (ExecRunner.IsDisconnected(e))
         {
-            _disconnected.Cancel();
+            Disconnect();
         }
     }
 

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -78,14 +79,17 @@ internal sealed partial class ImageRunner(
 
     private async Task<IReadOnlyList<NodeImage>> ExecuteAsync(IAsyncStreamReader<NodeImagesRequest> requests)
     {
-        INodeImages images = executors.Select(static e => e.Images).FirstOrDefault(static i => i is not null)
+        IExecutor executor = executors.FirstOrDefault(static e => e.Images is not null)
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node has no images, because it does not run containers");
+        INodeImages images = executor.Images!;
+        string name = executor.RuntimeName;
+        using var guard = new CancellationGuard(e => CancellationGuard.LogCallbackThrew(logger, name, e), stopping);
         NodeImagesRequest request = requests.Current;
         return request.RequestCase switch
         {
-            NodeImagesRequest.RequestOneofCase.List => await images.ListAsync(request.List.Name, request.List.WithLayers, stopping),
-            NodeImagesRequest.RequestOneofCase.Remove => await images.RemoveAsync(request.Remove.Name, request.Remove.Force, stopping),
-            NodeImagesRequest.RequestOneofCase.Load => await LoadAsync(images, requests),
+            NodeImagesRequest.RequestOneofCase.List => await images.ListAsync(request.List.Name, request.List.WithLayers, guard.Token),
+            NodeImagesRequest.RequestOneofCase.Remove => await images.RemoveAsync(request.Remove.Name, request.Remove.Force, guard.Token),
+            NodeImagesRequest.RequestOneofCase.Load => await LoadAsync(images, requests, guard.Token),
             _ => throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
                 "this node runs an older version, which does not support the request"
@@ -93,10 +97,14 @@ internal sealed partial class ImageRunner(
         };
     }
 
-    private async Task<IReadOnlyList<NodeImage>> LoadAsync(INodeImages images, IAsyncStreamReader<NodeImagesRequest> requests)
+    private async Task<IReadOnlyList<NodeImage>> LoadAsync(
+        INodeImages images,
+        IAsyncStreamReader<NodeImagesRequest> requests,
+        CancellationToken cancellationToken
+    )
     {
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: MaxBufferedBytes, resumeWriterThreshold: MaxBufferedBytes / 2));
-        Task<IReadOnlyList<NodeImage>> loading = ReadAsync(images, pipe.Reader);
+        Task<IReadOnlyList<NodeImage>> loading = ReadAsync(images, pipe.Reader, cancellationToken);
         Exception? interruption = null;
         try
         {
@@ -112,11 +120,15 @@ internal sealed partial class ImageRunner(
         return await loading;
     }
 
-    private async Task<IReadOnlyList<NodeImage>> ReadAsync(INodeImages images, PipeReader archive)
+    private static async Task<IReadOnlyList<NodeImage>> ReadAsync(
+        INodeImages images,
+        PipeReader archive,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return await images.LoadAsync(archive.AsStream(), stopping);
+            return await images.LoadAsync(archive.AsStream(), cancellationToken);
         }
         finally
         {

@@ -101,6 +101,30 @@ public sealed class AgentExecTests
         _world.Until(() => exec.IsDisposed, "the end of the program");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Exec_CancellationCallbackThrows_IsLoggedAndTheAgentStopsCleanly(bool clientDisconnects)
+    {
+        var log = new RecordedLog();
+        _world.Logger = log;
+        (FakeExecCall call, FakeExec exec) = StartExec();
+        _world.Until(() => exec.ReadToken.CanBeCanceled, "the first read");
+        exec.StartToken.Register(static () => throw new FormatException());
+        exec.ReadToken.Register(static () => throw new FormatException());
+
+        if (clientDisconnects)
+        {
+            call.Requests.End(StatusCode.OK);
+            _world.Until(() => exec.IsDisposed, "the end of the program");
+        }
+
+        _world.Stop(drain: false);
+
+        _world.Until(() => exec.IsDisposed, "the end of the program");
+        Assert.Contains(log.Lines, static line => line.Contains("callback registered by executor fake", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Exec_ExecutorLosesTheProgram_ClientReceivesTheReason()
     {
