@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>The crash-loop rules that jobs, keys, leader-only work and replicas share. Pure.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>The crash-loop thresholds and durations shared by all work that runs inside an application's process. Thread-safe.</summary>
+/// <remarks>
+/// Work that loses its host becomes a suspect, and restarts on probation. If it keeps losing hosts, it is isolated, and then quarantined.
+/// Timestamps are Unix time in milliseconds.
+/// </remarks>
+[Experimental("SWARM001")]
 public static class CrashPolicy
 {
-    /// <summary>The engine label that identifies the application build of a node.</summary>
-    public const string BuildLabel = "swarm.ext.v1.build";
-
     /// <summary>The number of crashes after which work is failed or quarantined.</summary>
     public const int MaxCrashes = 3;
 
@@ -23,9 +25,10 @@ public static class CrashPolicy
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
 
     /// <summary>Gets how long a suspect must run without a crash: from 15 seconds to 4 minutes.</summary>
+    /// <param name="doublings">Zero, or the latest result of <see cref="ExtendProbation"/>.</param>
     public static TimeSpan GetProbation(uint doublings) => TimeSpan.FromSeconds(15 << (int)Math.Min(doublings, MaxDoublings));
 
-    /// <summary>Gets whether an earlier crash is recent enough to be related to what happens now.</summary>
+    /// <summary>Gets whether a crash occurred within 10 minutes of now, so that another one is probably related.</summary>
     public static bool IsRecent(long crashMs, long nowMs) => Math.Abs(nowMs - crashMs) < RecentMs;
 
     /// <summary>Gets the doublings for work that passed its probation and then lost its host. This catches slow crashes.</summary>
@@ -34,18 +37,27 @@ public static class CrashPolicy
 
     /// <summary>Gets the duration of the nth consecutive quarantine. It expires, in case the crashes had an outside cause.</summary>
     /// <remarks>The longer the probation, the more likely it overlaps an unrelated crash, so each doubling halves the quarantine.</remarks>
+    /// <param name="number">1 for the first quarantine, which lasts 15 minutes. Each later one is four times as long.</param>
+    /// <param name="doublings">Zero, or the latest result of <see cref="ExtendProbation"/>.</param>
+    /// <returns>A duration between 2 minutes and 1 day.</returns>
     public static TimeSpan GetQuarantine(uint number, uint doublings)
     {
         double minutes = 15 * Math.Pow(4, number - 1.0) / Math.Pow(2, doublings);
         return TimeSpan.FromMinutes(Math.Clamp(Math.Round(minutes), 2, TimeSpan.MinutesPerDay));
     }
 
-    /// <summary>Gets the application build of a node. Empty if it is unknown.</summary>
+    /// <summary>Gets an opaque id of a node's application build, to store with a suspect. Empty if it is unknown.</summary>
     public static string GetBuild(Node? node) =>
-        node?.Description?.Engine?.Labels.GetValueOrDefault(BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
+        node?.Description?.Engine?.Labels.GetValueOrDefault(NodeVersions.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
 
     /// <summary>Gets whether a deployment has replaced a build on all nodes that are running or can return.</summary>
-    public static bool IsReplaced(string build, IEnumerable<Node> nodes) =>
-        build.Length > 0
-        && !nodes.Any(node => GetBuild(node) == build && !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down));
+    /// <param name="build">The result of <see cref="GetBuild"/> for the node that crashed. An unknown build is never replaced.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    public static bool IsReplaced(string build, IEnumerable<Node> nodes)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        ArgumentNullException.ThrowIfNull(nodes);
+        return build.Length > 0
+            && !nodes.Any(node => GetBuild(node) == build && !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down));
+    }
 }

@@ -165,6 +165,18 @@ public sealed class FeatureContext
             _feature
         );
 
+    /// <summary>Collects the feature's crash suspects, and adds each controller that could not report to a list.</summary>
+    internal void ReportSuspects(IControllerContext context, SuspectNodes nodes, List<string> incomplete)
+    {
+        foreach (IsolatedController? controller in _controllers)
+        {
+            if (controller is not null && !controller.TryReportSuspects(context, nodes))
+            {
+                incomplete.Add($"controller '{controller.Name}' of {_title}");
+            }
+        }
+    }
+
     private string Describe(string problem) => $"{_title}: {ForeignText.Clean(ForeignText.Cut(problem, MaxProblemLength))}";
 
     private void ReportFailure(string operation, Exception error)

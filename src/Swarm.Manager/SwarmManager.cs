@@ -359,7 +359,7 @@ public sealed class SwarmManager : IAsyncDisposable
             new SwarmManagerOptions { PlacementPlugins = [.. plugins] },
             new OrchestrationOptions { Admission = new ServiceAdmission(DefaultFeatures, new ManagerStatusList()) }
         );
-        return controllers.Select(static create => create().Name);
+        return controllers.Select(static create => create().Name).Append(SuspectReplicas.ControllerName);
     }
 
     // Gets a factory for each built-in controller, in the order in which the writer runs them.
@@ -440,6 +440,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Func<IController>[] controllers =
         [
             .. GetControllers(options, orchestration),
+            () => new SuspectReplicas(ManagerStatuses, CollectSuspects),
             .. admission.Kinds.Features.SelectMany(GetFeatureControllers),
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
@@ -482,6 +483,17 @@ public sealed class SwarmManager : IAsyncDisposable
     // The contexts need the writer, so they are created later, but before the first term starts.
     private IEnumerable<Func<IController>> GetFeatureControllers(ManagerFeature feature) =>
         Enumerable.Range(0, feature.Controllers.Count).Select(Func<IController> (i) => () => _features[feature.Name].CreateController(i));
+
+    private List<string> CollectSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        List<string> incomplete = [];
+        foreach (FeatureContext feature in _features.Values)
+        {
+            feature.ReportSuspects(context, nodes, incomplete);
+        }
+
+        return incomplete;
+    }
 
     private void AddFeatures(BuiltInContext manager)
     {

@@ -12,6 +12,9 @@ public static class NodeVersions
     /// <summary>The engine label with the version. All managers keep these labels.</summary>
     public const string Label = "swarm.ext.v1.node-version";
 
+    /// <summary>The engine label that identifies a node's application build.</summary>
+    public const string BuildLabel = "swarm.ext.v1.build";
+
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
     public static string Current { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";

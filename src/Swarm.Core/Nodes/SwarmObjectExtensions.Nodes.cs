@@ -33,6 +33,21 @@ public static partial class SwarmObjectExtensions
         node.Spec?.Availability == NodeSpec.Types.Availability.Drain
         && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
 
+    /// <summary>Gets whether a node is down, or its process appears to have exited without announcing a shutdown.</summary>
+    public static bool SeemsLost(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();
+    }
+
+    /// <summary>Gets whether automatic rebalancing may move work to and from a node: it is active, and has not opted out.</summary>
+    public static bool AllowsAutomaticMoves(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
+            && node.Description?.Engine?.Labels.ContainsKey(RebalanceLabels.Engine) != true;
+    }
+
     /// <summary>
     /// Finds stale entries in the full list of nodes: those that are down and whose host name now belongs to a newer node.
     /// </summary>

@@ -28,11 +28,6 @@ public static class RebalanceLabels
     /// <summary>The engine label of a node whose work does not move by itself. Its value is <see cref="Never"/>.</summary>
     public const string Engine = "swarm.ext.v1.rebalance";
 
-    /// <summary>Gets whether work can move to and from a node without a request.</summary>
-    public static bool AllowsAutomaticMoves(Api.Objects.Node node) =>
-        (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
-        && node.Description?.Engine?.Labels.ContainsKey(Engine) != true;
-
     /// <summary>Gets the value of the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>

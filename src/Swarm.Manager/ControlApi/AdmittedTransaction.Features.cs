@@ -41,15 +41,6 @@ internal sealed partial class AdmittedTransaction
             return true;
         }
 
-        // Replicas share a process with a feature's work, so the feature that isolates crash suspects also advances their records.
-        if (owner is not null && o is ClusterTask task && ReplicaCrashes.Of(task) is { } crashes)
-        {
-            ClusterTask advanced = crashes.AddTo(ReadCurrent(task));
-            RequireNoOtherFields(task, advanced);
-            tx.Update(advanced);
-            return true;
-        }
-
         return false;
     }
 

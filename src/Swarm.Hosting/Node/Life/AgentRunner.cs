@@ -331,7 +331,7 @@ internal sealed class AgentRunner(
             options.EngineLabels[MemoryBudget.Label] = memory.ToString(CultureInfo.InvariantCulture);
         }
 
-        options.EngineLabels.TryAdd(CrashPolicy.BuildLabel, ApplicationBuild.Id);
+        options.EngineLabels.TryAdd(NodeVersions.BuildLabel, ApplicationBuild.Id);
         options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;
         options.EngineLabels[NodeInstances.Label] = $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);

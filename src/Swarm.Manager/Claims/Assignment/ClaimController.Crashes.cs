@@ -9,13 +9,34 @@ using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 namespace Swarm.Manager;
 
 // Expired leases, crash suspects and quarantines. See "Lost hosts" in the README.
-internal sealed partial class ClaimController
+internal sealed partial class ClaimController : ISuspectSource
 {
     // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
     private const int QuarantinesBeforePause = 3;
 
     // The leases whose deaths failed or quarantined work has caused. If a new leader loses them, the other suspects only stay isolated.
     private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
+
+    public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        bool isComplete = false;
+        try
+        {
+            isComplete = TryCatchUp(context) && TryStartSuspectJobs(context);
+        }
+        catch (SwarmException e)
+        {
+            // As in Reconcile, a restart would only hit the same record again.
+            context.ReportError(e);
+        }
+
+        SuspectPlacement.Report(_index.Hosts.Values, nodes);
+        return isComplete;
+    }
+
+    // Nothing may be placed until it is known which claims are suspects.
+    private bool TryCatchUp(IControllerContext context) =>
+        _index.TryLoadClaims(context.Head, context.Time) && _index.GivenUpLeases.TryProcessAll(context, TryEndLease) && TryAcquit(context);
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {

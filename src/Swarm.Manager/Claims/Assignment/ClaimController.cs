@@ -30,14 +30,14 @@ internal sealed partial class ClaimController : IController
     private readonly KeySpreading _spreading = new();
     private readonly Queue<(Api.IStoreObject Subject, Exception Error)> _unreadable = new();
     private readonly ClaimIndex _index;
-    private readonly SuspectReplicas _replicas;
+    private readonly ReplicaIndex _replicas;
     private readonly ManagerStatusList _managers;
 
     public ClaimController(ManagerStatusList managers)
     {
         _index = new ClaimIndex(_spreading);
         _managers = managers;
-        _replicas = new SuspectReplicas(_index.Hosts.Values, managers);
+        _replicas = new ReplicaIndex(_index.Hosts.Values);
     }
 
     public string Name => "claims";
@@ -88,14 +88,10 @@ internal sealed partial class ClaimController : IController
         foreach (string timer in context.DueTimers)
         {
             _index.ChangedWork.Add(timer);
-            _replicas.OnTimer(timer);
         }
 
         bool isDone =
-            _index.TryLoadClaims(context.Head, context.Time)
-            && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
-            && TryAcquit(context)
-            && (!_replicas.IsCheckDue || (TryStartSuspectJobs(context) && _replicas.TryCheck(context)))
+            TryCatchUp(context)
             && TrySpread(context)
             && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
             && TryShortenHistory(context)

@@ -138,8 +138,7 @@ internal readonly record struct HostNode(NodeSpec.Types.Availability Availabilit
             return new HostNode(default, SeemsLost: true, AllowsMoves: true) { IsRemoved = true };
         }
 
-        bool seemsLost = node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();
-        return new HostNode(node.Spec?.Availability ?? default, seemsLost, RebalanceLabels.AllowsAutomaticMoves(node))
+        return new HostNode(node.Spec?.Availability ?? default, node.SeemsLost(), node.AllowsAutomaticMoves())
         {
             Hostname = node.Description?.Hostname is { Length: <= ClaimLimits.MaxNameLength } name ? name : null,
         };

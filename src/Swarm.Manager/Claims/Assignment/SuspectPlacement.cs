@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -13,17 +11,11 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class SuspectPlacement
 {
-    private const int MinManagersForALoss = 3;
-
-    private readonly IStoreReader _state;
-    private readonly IReadOnlyList<ManagerMember> _members;
+    private readonly SuspectNodes _nodes;
     private readonly HashSet<HostIndex> _withSuspectJobs;
     private readonly HashSet<HostIndex> _withIsolatedJobs;
-    private readonly HashSet<string> _nodesWithProbation = new(StringComparer.Ordinal);
     private readonly HashSet<string> _nodesWithJobProbation = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Trial> _trials = new(StringComparer.Ordinal);
-    private readonly string[] _present;
-    private readonly bool _isEphemeral;
 
     public SuspectPlacement(
         IReadOnlyCollection<HostIndex> hosts,
@@ -32,15 +24,12 @@ internal sealed class SuspectPlacement
         IReadOnlyList<ManagerMember> members
     )
     {
-        _state = state;
-        _members = members;
+        _nodes = new SuspectNodes(state, members);
+        Report(hosts, _nodes);
         _withSuspectJobs = [.. hosts.Where(static host => host.SuspectJobs > 0)];
         _withIsolatedJobs = [.. hosts.Where(static host => host.IsolatedJobs > 0)];
-        _present = [.. members.Where(member => IsPresent(member, hosts)).Select(static member => member.NodeId)];
-        _isEphemeral = members.Any(member => state.Get<Node>(member.NodeId)?.IsEphemeral() == true);
-        foreach (HostIndex host in hosts.Where(static host => host is { OnProbation: > 0, Lease.HasEnded: false }))
+        foreach (HostIndex host in hosts.Where(HasProbation))
         {
-            _nodesWithProbation.Add(host.Lease.NodeId);
             if (host.JobsOnProbation > 0)
             {
                 _nodesWithJobProbation.Add(host.Lease.NodeId);
@@ -54,7 +43,11 @@ internal sealed class SuspectPlacement
 
         foreach (ClusterTask replica in replicasOnProbation)
         {
-            Add(replica);
+            _nodes.AddProbation(replica.NodeId, blocksTrials: false);
+            if (SuspectNodes.IsOnTrial(replica))
+            {
+                _trials[replica.NodeId] = new Trial(1, 1);
+            }
         }
     }
 
@@ -63,6 +56,24 @@ internal sealed class SuspectPlacement
 
     /// <summary>Gets whether no isolated suspect of the work may start.</summary>
     public bool AreTrialsPaused { get; init; }
+
+    /// <summary>Reports the nodes that have claims on probation, and those whose latest lease has expired.</summary>
+    public static void Report(IReadOnlyCollection<HostIndex> hosts, SuspectNodes nodes)
+    {
+        foreach (HostIndex host in hosts.Where(HasProbation))
+        {
+            nodes.AddProbation(host.Lease.NodeId, blocksTrials: host.JobsOnProbation > 0 || host.OnTrial.Count > 0);
+        }
+
+        // An expired lease reveals a lost host sooner than the node's status does.
+        foreach (IGrouping<string, HostIndex> node in hosts.GroupBy(static host => host.Lease.NodeId, StringComparer.Ordinal))
+        {
+            if (node.MaxBy(static host => host.Lease.Position) is { Lease.HasEnded: true })
+            {
+                nodes.MarkLost(node.Key);
+            }
+        }
+    }
 
     /// <summary>Gets why a suspect cannot run on a host.</summary>
     public WaitReason FindObstacle(ClaimEntry suspect, HostIndex host)
@@ -80,26 +91,17 @@ internal sealed class SuspectPlacement
         }
 
         // A host with a volume returns. A job can wait to spare the cluster that short outage, but endless work would be down meanwhile.
-        bool protectsQuorum = _isEphemeral || (isJob && suspect.NeedsIsolation);
+        bool protectsQuorum = _nodes.IsQuorumLossPermanent || (isJob && suspect.NeedsIsolation);
         return !protectsQuorum || CanLose(host.Lease.NodeId, isJob) ? WaitReason.None : WaitReason.Quorum;
     }
 
     /// <summary>Gets whether a host could take a suspect key or leader-only work once running probations and promotions are over.</summary>
-    public bool IsWorthWaitingFor(HostIndex host) =>
-        !_isEphemeral
-        || CanLose(host.Lease.NodeId, isJob: false, ignoreProbations: true)
-        || (_members.Count > 1 && _state.All<Node>().Any(IsReplacementManager));
-
-    /// <summary>Gets whether a suspect replica can start on its node. Replicas of the same service share a trial.</summary>
-    public bool CanStart(ClusterTask replica, ReplicaCrashes crashes) =>
-        !(crashes.NeedsIsolation && _trials.TryGetValue(replica.NodeId, out Trial trial) && trial.ServiceId != replica.ServiceId)
-        && !(crashes.NeedsIsolation && _nodesWithJobProbation.Contains(replica.NodeId))
-        && (!_isEphemeral || CanLose(replica.NodeId, isJob: false));
+    public bool IsWorthWaitingFor(HostIndex host) => !_nodes.IsQuorumLossPermanent || _nodes.CanLoseLater(host.Lease.NodeId, HasOtherNodes);
 
     public void Add(ClaimEntry suspect, HostIndex host)
     {
         string nodeId = host.Lease.NodeId;
-        _nodesWithProbation.Add(nodeId);
+        _nodes.AddProbation(nodeId, blocksTrials: false);
         if (suspect.NeedsIsolation)
         {
             Trial trial = _trials.GetValueOrDefault(nodeId, new Trial(0, int.MaxValue));
@@ -116,56 +118,12 @@ internal sealed class SuspectPlacement
         }
     }
 
-    public void Add(ClusterTask replica)
-    {
-        _nodesWithProbation.Add(replica.NodeId);
-        if (ReplicaCrashes.Of(replica) is { NeedsIsolation: true })
-        {
-            _trials[replica.NodeId] = new Trial(1, 1, replica.ServiceId);
-        }
-    }
+    private static bool HasProbation(HostIndex host) => host is { OnProbation: > 0, Lease.HasEnded: false };
 
-    // A machine without a volume returns as a worker. Until its promotion, it is the only host that the cluster could afford to lose.
-    private bool IsReplacementManager(Node node) =>
-        !_present.Contains(node.Id)
-        && !HostNode.Of(node).SeemsLost
-        && (node.Spec?.DesiredRole == NodeRole.Manager || ManagerCandidates.IsCandidate(node));
-
-    // The end of a lease shows the loss of a host earlier than the status of its node.
-    private bool IsPresent(ManagerMember member, IReadOnlyCollection<HostIndex> hosts) =>
-        member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable, IsLearner: false }
-        && _state.Get<Node>(member.NodeId) is { } node
-        && !HostNode.Of(node).SeemsLost
-        && !node.HasAnnouncedStop()
-        && hosts.Where(host => host.Lease.NodeId == node.Id).MaxBy(static host => host.Lease.Position) is not { Lease.HasEnded: true };
-
-    private bool CanLose(string nodeId, bool isJob, bool ignoreProbations = false)
-    {
-        if (_state.Get<Node>(nodeId) is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
-        {
-            return true;
-        }
-
-        IEnumerable<string> remaining = _present.Where(id => id != nodeId);
-        if (_isEphemeral && !ignoreProbations)
-        {
-            // A suspect job can run for hours, so only other jobs wait for more than its probation.
-            remaining = remaining
-                .Except(_nodesWithProbation)
-                .Except(isJob ? _withSuspectJobs.Select(static host => host.Lease.NodeId) : []);
-        }
-
-        if (remaining.Count() > _members.Count(static member => !member.IsLearner) / 2)
-        {
-            return true;
-        }
-
-        // A complete cluster is the best that can be. But two ephemeral managers wait for a third one, and a single one for its workers.
-        return _members.Count < MinManagersForALoss
-            && _present.Length == _members.Count
-            && (!_isEphemeral || (_members.Count == 1 && !HasOtherNodes));
-    }
+    // A suspect job can run for hours, so only other jobs wait for more than its probation.
+    private bool CanLose(string nodeId, bool isJob) =>
+        _nodes.CanLose(nodeId, HasOtherNodes, isJob ? _withSuspectJobs.Select(static host => host.Lease.NodeId) : []);
 
     // The isolated suspects that are on probation on one node, and how many there may be.
-    private readonly record struct Trial(int Count, int Size, string ServiceId = "");
+    private readonly record struct Trial(int Count, int Size);
 }

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
@@ -153,6 +154,6 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
             return [];
         }
 
-        bool TakesPart(Node node) => RebalanceLabels.AllowsAutomaticMoves(node) && !_delays.IsWaiting(node.Id, context.Now);
+        bool TakesPart(Node node) => node.AllowsAutomaticMoves() && !_delays.IsWaiting(node.Id, context.Now);
     }
 }

@@ -99,7 +99,7 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
                 }
 
                 options.Storage.IsEphemeral = !hasVolumes;
-                options.Placement.EngineLabels[CrashPolicy.BuildLabel] = Build;
+                options.Placement.EngineLabels[NodeVersions.BuildLabel] = Build;
             });
         node.AddJobQueue<Mail, Handler>(static queue => queue.Concurrency = 10)
             .AddKeyedWork<Key>("tenant")
