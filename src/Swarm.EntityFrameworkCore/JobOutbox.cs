@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
-using Google.Protobuf;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.Api.Ext;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.EntityFrameworkCore;
 
@@ -45,46 +40,30 @@ public class JobOutbox
             );
         }
 
-        return _services
-            .GetRequiredService<JobCatalog>()
-            .CreateClient(_services, new RowSink(context, _services.GetRequiredService<JobSink>()));
+        IJobOutboxObserver[] observers = [.. _services.GetServices<IJobOutboxObserver>()];
+        return _services.GetRequiredService<JobPipeline>().CreateOutboxClient((queue, payload, _) =>
+        {
+            var row = new OutboxRow { Queue = queue, Command = payload };
+            context.Add(row);
+            foreach (IJobOutboxObserver observer in observers)
+            {
+                NotifyWhenSaved(context, row, observer);
+            }
+
+            return Task.CompletedTask;
+        });
     }
 
-    private sealed class RowSink(DbContext context, JobSink cluster) : JobSink
+    private static void NotifyWhenSaved(DbContext context, OutboxRow row, IJobOutboxObserver observer)
     {
-        // The relay can end between the enqueue and the deletion of the row. The id of the job must still be known when another one repeats it.
-        private const long MinKeepMs = 5 * TimeSpan.MillisecondsPerMinute;
+        context.SavedChanges += OnSaved;
 
-        public override bool StoresLater => true;
-
-        public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+        void OnSaved(object? sender, SavedChangesEventArgs e)
         {
-            if (command.Enqueue.Batch.Length > 0)
+            context.SavedChanges -= OnSaved;
+            if (context.Entry(row).State != EntityState.Detached)
             {
-                throw new InvalidOperationException(
-                    "The batch could end while this job waits in the outbox. Put one job into the outbox, and let its handler add the jobs of the batch."
-                );
-            }
-
-            command.Enqueue.Job.KeepMs = Math.Max(command.Enqueue.Job.KeepMs, MinKeepMs);
-            command.Enqueue.Job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
-            var row = new OutboxRow { Queue = ClaimIds.GetName(command.Work), Command = command.ToByteArray() };
-            context.Add(row);
-            if (cluster.IsFake)
-            {
-                context.SavedChanges += OnSaved;
-            }
-
-            return Task.FromResult(new ClaimResult());
-
-            // No relay runs in such a test.
-            void OnSaved(object? sender, SavedChangesEventArgs e)
-            {
-                context.SavedChanges -= OnSaved;
-                if (context.Entry(row).State != EntityState.Detached)
-                {
-                    _ = cluster.SendAsync(command, CancellationToken.None);
-                }
+                observer.OnSaved(row.Command);
             }
         }
     }

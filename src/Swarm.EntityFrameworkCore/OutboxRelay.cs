@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
+using Swarm.Hosting;
 
 namespace Swarm.EntityFrameworkCore;
 
@@ -14,7 +12,7 @@ namespace Swarm.EntityFrameworkCore;
 internal sealed class OutboxRelay<TContext>(
     IEnumerable<OutboxState> outboxes,
     IServiceScopeFactory scopes,
-    JobSink cluster,
+    JobPipeline pipeline,
     TimeProvider time,
     ILogger<JobOutbox> logger
 ) : BackgroundService
@@ -109,7 +107,7 @@ internal sealed class OutboxRelay<TContext>(
             return;
         }
 
-        await cluster.WaitForStartAsync(stop);
+        await pipeline.WaitForStartAsync(stop);
         List<Task<string?>> calls = rows.ConvertAll(row => SendAsync(row, stop));
         foreach (Task call in calls)
         {
@@ -144,7 +142,7 @@ internal sealed class OutboxRelay<TContext>(
     {
         try
         {
-            await cluster.SendAsync(ClaimCommand.Parser.ParseFrom(row.Command), stop);
+            await pipeline.RelayAsync(row.Command, stop);
             lock (_sent)
             {
                 _sent.Add(row.Id);
@@ -161,14 +159,8 @@ internal sealed class OutboxRelay<TContext>(
 
             return null;
         }
-        catch (Exception e)
-            when (e
-                    is InvalidProtocolBufferException
-                        or SwarmException
-                        {
-                            Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.NotFound or SwarmErrorCode.FailedPrecondition
-                        }
-            )
+        catch (SwarmException e)
+            when (e.Code is SwarmErrorCode.InvalidArgument or SwarmErrorCode.NotFound or SwarmErrorCode.FailedPrecondition)
         {
             return e.Message;
         }

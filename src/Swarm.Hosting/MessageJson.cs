@@ -8,22 +8,30 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.Hosting;
 
-/// <summary>JSON for jobs and broadcasts. With the .NET defaults, a handler would silently get null or 0 for some members.</summary>
-internal static class MessageJson
+/// <summary>Serializes application messages for another host without silently losing members. Thread-safe.</summary>
+[Experimental("SWARM001")]
+public static class MessageJson
 {
-    public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+    internal const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
 
     private const int EscapeLength = 6;
 
     private static JsonSerializerOptions? _options;
 
+    /// <summary>
+    /// Creates a reflection-based contract that round-trips fields and read-only members, requires non-optional constructor parameters,
+    /// and rejects undeclared derived types at any depth.
+    /// </summary>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static JsonTypeInfo<T> Create<T>() => (JsonTypeInfo<T>)(_options ??= CreateOptions()).GetTypeInfo(typeof(T));
 
-    /// <summary>Serializes a value, and escapes only what JSON requires. Each encoder of .NET also escapes emojis, and most escape all other letters.</summary>
+    /// <summary>Serializes a value to UTF-8, escaping only what JSON requires. The output is not safe to embed in HTML.</summary>
+    /// <exception cref="ArgumentException">The value has a derived type that is not declared with <c>JsonDerivedType</c>.</exception>
     public static ReadOnlyMemory<byte> Serialize<T>(T value, JsonTypeInfo<T> json)
     {
+        ArgumentNullException.ThrowIfNull(json);
+
         // The settings of an application cannot be changed, so only their outermost type is checked.
         if (value is not null && LosesDerivedMembers(json))
         {

@@ -31,7 +31,10 @@ public static class SwarmTestServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ApplicationWithoutNode.Configure(services, FakeJobs.NeedsCluster);
-        return services.AddSingleton(static s => new FakeJobs(s)).AddSingleton(static s => s.GetRequiredService<FakeJobs>().Sink);
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<IJobOutboxObserver, FakeJobs.ListSink>(static s => s.GetRequiredService<FakeJobs>().Sink)
+        );
+        return services.AddSingleton(static s => new FakeJobs(s)).AddSingleton<JobSink>(static s => s.GetRequiredService<FakeJobs>().Sink);
     }
 
     /// <summary>

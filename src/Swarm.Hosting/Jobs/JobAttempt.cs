@@ -2,18 +2,21 @@
 using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Google.Protobuf;
-using Swarm.Api.Ext;
-using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
 /// <summary>One attempt of a job. The services in its scope can request this object, and a unit test can create it. Not thread-safe.</summary>
-public sealed class JobAttempt
+/// <remarks>
+/// An instance that you create discards checkpoints and progress; override those methods to observe them. It serializes results with plain
+/// System.Text.Json, without the host's check for derived types.
+/// </remarks>
+public class JobAttempt
 {
-    private ulong _lastCheckpoint;
-    private AttemptProgress? _progress;
+    private const int MaxTextBytes = 4 * 1024;
+
+    private JobResult _result = JobResult.Empty;
 
     /// <summary>Gets the id of the job. It is the same in all attempts, so other systems can use it as an idempotency key.</summary>
     public string JobId { get; init; } = "";
@@ -42,25 +45,21 @@ public sealed class JobAttempt
     /// <summary>Gets the batch in which this job counts. Pass it as <see cref="EnqueueOptions.Batch"/> to add more jobs. Null if there is none.</summary>
     public JobReference? Batch { get; init; }
 
-    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <see cref="JobBatches.StartAsync"/>.</summary>
+    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <c>JobBatches.StartAsync</c>.</summary>
     public JobBatchResult? BatchResult { get; init; }
 
     /// <summary>Gets the last checkpoint that an earlier attempt has saved. Empty if there is none.</summary>
     public string Checkpoint { get; init; } = "";
 
     /// <summary>Gets the result for callers that wait. Its text is empty until the handler sets one.</summary>
-    public JobResult Result { get; private set; } = JobResult.Empty;
+    public virtual JobResult Result => _result;
 
     /// <summary>
     /// Gets whether this attempt still holds its job. It reads the clock, so it is also right just after a pause of the process, before the token is
     /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
     /// </summary>
     /// <remarks>Thread-safe. Always true for an object that a unit test has created.</remarks>
-    public bool IsHeld => Run?.IsHeld ?? true;
-
-    internal (ClaimRun Run, ClaimRunner Runner)? Holder { get; init; }
-
-    internal ClaimRun? Run => Holder?.Run;
+    public virtual bool IsHeld => true;
 
     /// <summary>Sets the result for callers that wait. It is stored if the handler returns.</summary>
     /// <param name="text">At most 4,096 bytes.</param>
@@ -68,74 +67,54 @@ public sealed class JobAttempt
     public void SetResultText(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        if (Encoding.UTF8.GetByteCount(text) is > ClaimLimits.MaxResultBytes and var bytes)
+        if (Encoding.UTF8.GetByteCount(text) is > MaxTextBytes and var bytes)
         {
             throw new PermanentJobException(
-                $"The result has {bytes} bytes, but the limit is {ClaimLimits.MaxResultBytes}. Store larger data in your database."
+                $"The result has {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database."
             );
         }
 
-        Result = new JobResult { Text = text };
+        _result = new JobResult { Text = text };
     }
 
     /// <summary>Sets the result as JSON. <see cref="JobResult.Read{T}()"/> reads it.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
-    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
-    [RequiresDynamicCode(MessageJson.NeedsReflection)]
-    public void SetResult<T>(T value) => SetResult(value, MessageJson.Create<T>());
+    [RequiresUnreferencedCode(JobResult.NeedsReflection)]
+    [RequiresDynamicCode(JobResult.NeedsReflection)]
+    public virtual void SetResult<T>(T value) => SetResult(value, JobResult.GetTypeInfo<T>());
 
     /// <summary>Sets the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <param name="json">Converts the result.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
-    public void SetResult<T>(T value, JsonTypeInfo<T> json) =>
-        SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+    public virtual void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(JsonSerializer.Serialize(value, json));
 
     /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>
     /// <param name="checkpoint">A text of at most 4,096 bytes, such as the number of the last row.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="ArgumentException">The text is too long.</exception>
-    /// <exception cref="Core.SwarmException">FailedPrecondition: this attempt has lost its job. Unavailable: no leader has responded for 10 s.</exception>
-    public async Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
+    /// <remarks>
+    /// Throws a <c>SwarmException</c> if this attempt has lost its job (FailedPrecondition), or no leader responds for 10 s (Unavailable).
+    /// </remarks>
+    public virtual Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
     {
-        ByteString data = ClaimArguments.ToData(checkpoint);
-        if (Holder is var (run, runner))
+        ArgumentNullException.ThrowIfNull(checkpoint);
+        int bytes = Encoding.UTF8.GetByteCount(checkpoint);
+        if (bytes > MaxTextBytes)
         {
-            ulong number = Interlocked.Increment(ref _lastCheckpoint);
-            ClaimCommand command = run.CreateReport().WithCheckpoint(new() { Data = data, Number = number });
-            await runner.CallAsync(command, cancellationToken);
+            string message = $"The checkpoint has {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database.";
+            return Task.FromException(new ArgumentException(message, nameof(checkpoint)));
         }
+
+        return Task.CompletedTask;
     }
 
-    /// <summary>Reports how far this attempt is, for <see cref="JobInfo.Progress"/>. Call it as often as you like: it is sent once a second. Thread-safe.</summary>
+    /// <summary>Reports how far this attempt is, for <c>JobInfo.Progress</c>. Call it as often as you like: it is sent once a second. Thread-safe.</summary>
     /// <param name="fraction">From 0 to 1. Other numbers are limited to this range.</param>
     /// <param name="text">What the job does now. It is cut after 256 characters. Default: no text.</param>
-    public void ReportProgress(double fraction, string? text = null)
-    {
-        if (Holder is var (run, runner))
-        {
-            LazyInitializer.EnsureInitialized(ref _progress, () => new AttemptProgress(run, runner)).Set(fraction, text ?? "");
-        }
-    }
-
-    internal static JobAttempt Of(Claim claim, (ClaimRun, ClaimRunner)? holder) =>
-        new()
-        {
-            JobId = claim.Key,
-            Queue = ClaimIds.GetName(claim.Work),
-            Number = (int)claim.Failures + 1,
-            FencingToken = claim.FencingToken,
-            Holder = holder,
-            ScheduleId = claim.Job.Planned?.ScheduleId,
-            PlannedTime = claim.Job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
-            Partition = claim.Job.Partition.Length == 0 ? null : claim.Job.Partition,
-            Headers = HeaderCodec.Read(claim.Job.Headers),
-            Batch = claim.Job.Batch.Length == 0 ? null : JobReference.Parse(claim.Job.Batch),
-            BatchResult = claim.Job.BatchCounts is null ? null : JobBatchResult.Of(claim.Job.BatchCounts),
-            Checkpoint = claim.Job.Checkpoint.ToStringUtf8(),
-        };
+    public virtual void ReportProgress(double fraction, string? text = null) { }
 }

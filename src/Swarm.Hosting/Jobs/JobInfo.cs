@@ -36,6 +36,9 @@ public sealed class JobInfo
     /// <summary>Gets what its running attempt has reported last. Null if it does not run, has reported nothing, or the leader has just changed.</summary>
     public JobProgress? Progress { get; init; }
 
+    internal static JobError CreateError(string message, string type) =>
+        new() { Message = message, ExceptionType = type.Length == 0 ? null : type };
+
     internal static JobInfo Of(Claim claim) =>
         new()
         {
@@ -47,7 +50,7 @@ public sealed class JobInfo
             EndedAt = claim.State > Claim.Types.State.Running ? DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs) : null,
             Host = claim.Job.LastRun is { Host: { Length: > 0 } host } ? host : null,
             Failures = (int)claim.Failures,
-            Error = claim.Error.Length == 0 ? null : JobError.Of(claim.Error, claim.Job.ErrorType),
+            Error = claim.Error.Length == 0 ? null : CreateError(claim.Error, claim.Job.ErrorType),
             Progress = claim.Explanation.Progress is { } progress
                 ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text }
                 : null,

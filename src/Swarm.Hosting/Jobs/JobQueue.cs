@@ -2,7 +2,6 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Hosting;
@@ -67,7 +66,7 @@ public class JobQueue
             {
                 Reason = ClaimReasons.ClaimNotFound,
             },
-            { State: State.Succeeded } => new JobResult { Text = job.Job.Result.ToStringUtf8() },
+            { State: State.Succeeded } => new HostedResult { Text = job.Job.Result.ToStringUtf8() },
             { State: State.Cancelled } => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was cancelled"),
             { State: State.Failed } => throw new JobFailedException($"{ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
             _ when GivesUp(job) => throw new JobFailedException(

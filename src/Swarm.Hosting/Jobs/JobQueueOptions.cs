@@ -58,7 +58,7 @@ public sealed class JobQueueOptions
     public void Read(IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        JobQueueConfiguration.Reader.Read(section, this);
+        JobQueueConfiguration.Read(section, this);
     }
 
     internal JobQueueOptions Copy()

@@ -4,7 +4,7 @@ namespace Swarm.Hosting;
 /// <summary>The states of a job. Later versions can add more.</summary>
 public enum JobState
 {
-    /// <summary>It has not started, or waits for its next attempt. <see cref="JobInfo.WaitReason"/> says why.</summary>
+    /// <summary>It has not started, or waits for its next attempt. <c>JobInfo.WaitReason</c> says why.</summary>
     Waiting,
 
     /// <summary>A host runs an attempt.</summary>

@@ -6,7 +6,6 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -19,8 +18,8 @@ public static class SwarmBuilderJobExtensions
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
-    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
+    [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         Action<JobQueueOptions>? configure = null
@@ -33,8 +32,8 @@ public static class SwarmBuilderJobExtensions
     /// <param name="name">The name of the queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
-    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
+    [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         string name,
@@ -81,8 +80,8 @@ public static class SwarmBuilderJobExtensions
     /// <param name="name">The name of the queue, as on the hosts that run it. Default: the name of the type.</param>
     /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
-    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
+    [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
         string? name = null,
@@ -239,6 +238,7 @@ public static class SwarmBuilderJobExtensions
         // Each caller gets its own objects, so that the middleware sees its scope.
         services.TryAddTransient<IJobClient>(CreateClient);
         services.TryAddTransient(static s => new JobBatches(CreateClient(s)));
+        services.TryAddTransient(static s => new JobPipeline(s));
         services.TryAddTransient(static s => new JobQueues(CreateClient(s)));
         services.TryAddTransient(static s => new JobSchedules(CreateClient(s)));
     }

@@ -1,20 +1,105 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Core;
-using static Swarm.Hosting.ConfigurationValues;
 
 namespace Swarm.Hosting;
 
-/// <summary>Reads options from configuration, rejecting unknown keys and malformed values.</summary>
+/// <summary>Reads options from configuration, rejecting unknown keys and malformed values. Thread-safe.</summary>
 /// <remarks>
 /// The generated binder is too lenient, even with <c>ErrorOnUnknownConfiguration</c>. It ignores a string in place of a list or section,
 /// a section in place of a value, and empty numbers and booleans. It also appends to default lists, and reads a duration of 30 as 30 days.
 /// </remarks>
-/// <param name="setters">The setter for the path of each option. Its keys ignore case.</param>
-internal sealed class ConfigurationReader<TOptions>(Dictionary<string, Action<TOptions, IConfigurationSection>> setters)
+[Experimental("SWARM001")]
+public static class ConfigurationReader
 {
-    /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
-    public void Read(IConfiguration configuration, TOptions options) => Read(configuration, "", options);
+    /// <summary>Calls the matching setter for each key in a configuration section.</summary>
+    /// <param name="configuration">The section to read.</param>
+    /// <param name="options">The object that the setters modify.</param>
+    /// <param name="setters">A setter for each relative path, such as <c>Retry:Delay</c>. Paths are case-insensitive.</param>
+    /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value is malformed.</exception>
+    public static void Bind<TOptions>(
+        IConfiguration configuration,
+        TOptions options,
+        IReadOnlyDictionary<string, Action<TOptions, IConfigurationSection>> setters
+    )
+        where TOptions : class
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(setters);
+        BindSection(configuration, "", options, setters.ToDictionary(StringComparer.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Reads a single value. Returns an empty string if the key has none.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the key is a section.</exception>
+    public static string ReadString(IConfigurationSection key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return key.GetChildren().Any() ? throw Invalid(key, "must have one value, and no keys below it") : key.Value ?? "";
+    }
+
+    /// <summary>Reads <c>true</c> or <c>false</c>.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static bool ReadBoolean(IConfigurationSection key) =>
+        bool.TryParse(ReadString(key), out bool value) ? value : throw Invalid(key, "must be true or false");
+
+    /// <summary>Reads an integer in the invariant culture.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static int ReadInt32(IConfigurationSection key) =>
+        int.TryParse(ReadString(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be a whole number");
+
+    /// <summary>Reads a duration such as <c>90s</c> or <c>00:01:30</c>.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static TimeSpan ReadDuration(IConfigurationSection key) => ParseDuration(key, ReadString(key));
+
+    /// <summary>Reads durations from an array or a comma-separated value.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static IReadOnlyList<TimeSpan> ReadDurations(IConfigurationSection key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return [.. ReadList(key).Select(text => ParseDuration(key, text))];
+    }
+
+    /// <summary>Creates an InvalidArgument error that names the key but omits its value, which could be a secret.</summary>
+    /// <param name="key">The offending key.</param>
+    /// <param name="problem">The rest of the sentence, such as "must be a URL".</param>
+    public static SwarmException Invalid(IConfigurationSection key, string problem)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(problem);
+        return new(SwarmErrorCode.InvalidArgument, $"the configuration key '{key.Path}' {problem}.");
+    }
+
+    internal static string[] ReadList(IConfigurationSection key) =>
+        [
+            .. ReadEntries(key)
+                .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)),
+        ];
+
+    // A string from an environment variable replaces an array from a file.
+    internal static IEnumerable<string> ReadEntries(IConfigurationSection key) =>
+        key.Value is { Length: > 0 } text ? [text] : key.GetChildren().Select(ReadString);
+
+    internal static long ReadInt64(IConfigurationSection key) =>
+        long.TryParse(ReadString(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
+
+    internal static T ReadEnum<T>(IConfigurationSection key)
+        where T : struct, Enum =>
+        Enum.TryParse(ReadString(key), ignoreCase: true, out T value) && Enum.IsDefined(value)
+            ? value
+            : throw Invalid(key, $"must be one of {string.Join(", ", Enum.GetNames<T>())}");
+
+    // .NET would read a number without a colon as days.
+    private static TimeSpan ParseDuration(IConfigurationSection key, string text)
+    {
+        return
+            GoDuration.TryParse(text, out TimeSpan value)
+            || (text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out value))
+            ? value
+            : throw Invalid(key, "must be a time such as 90s or 00:01:30");
+    }
 
     // Such as "Listen" and "ListenAddress" for "Addresses:Listen", or "RetryDelay" for "Retry:Delay".
     private static bool Resembles(string path, string key)
@@ -24,11 +109,16 @@ internal sealed class ConfigurationReader<TOptions>(Dictionary<string, Action<TO
         return spellings.Contains(key, StringComparer.OrdinalIgnoreCase);
     }
 
-    private void Read(IConfiguration section, string prefix, TOptions options)
+    private static void BindSection<TOptions>(
+        IConfiguration section,
+        string prefix,
+        TOptions options,
+        Dictionary<string, Action<TOptions, IConfigurationSection>> setters
+    )
     {
         if (section is IConfigurationSection { Value.Length: > 0 } text)
         {
-            throw Invalid(text, $"must be a section. Its keys are {ListNames(prefix)}");
+            throw Invalid(text, $"must be a section. Its keys are {ListNames(setters.Keys, prefix)}");
         }
 
         foreach (IConfigurationSection key in section.GetChildren())
@@ -38,21 +128,21 @@ internal sealed class ConfigurationReader<TOptions>(Dictionary<string, Action<TO
             {
                 set(options, key);
             }
-            else if (FindKeys($"{path}:").Any())
+            else if (FindKeys(setters.Keys, $"{path}:").Any())
             {
-                Read(key, $"{path}:", options);
+                BindSection(key, $"{path}:", options, setters);
             }
             else
             {
                 string? elsewhere = setters.Keys.FirstOrDefault(known => Resembles(known, key.Key.Split('.')[^1]));
-                throw Invalid(key, $"is unknown. Use {elsewhere ?? ListNames(prefix)}");
+                throw Invalid(key, $"is unknown. Use {elsewhere ?? ListNames(setters.Keys, prefix)}");
             }
         }
     }
 
-    private IEnumerable<string> FindKeys(string prefix) =>
-        setters.Keys.Where(key => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+    private static IEnumerable<string> FindKeys(IEnumerable<string> keys, string prefix) =>
+        keys.Where(key => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
-    private string ListNames(string prefix) =>
-        string.Join(", ", FindKeys(prefix).Select(key => key[prefix.Length..].Split(':')[0]).Distinct());
+    private static string ListNames(IEnumerable<string> keys, string prefix) =>
+        string.Join(", ", FindKeys(keys, prefix).Select(key => key[prefix.Length..].Split(':')[0]).Distinct());
 }

@@ -3,69 +3,67 @@ using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using static Swarm.Hosting.ConfigurationValues;
+using static Swarm.Hosting.ConfigurationReader;
 
 namespace Swarm.Hosting;
 
 /// <summary>Reads <see cref="SwarmNodeOptions"/> from a configuration.</summary>
 internal static class NodeConfiguration
 {
-    private static readonly Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>> Setters = new(
-        StringComparer.OrdinalIgnoreCase
-    )
+    private static readonly Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>> Setters = new()
     {
-        ["Hostname"] = static (options, key) => options.Hostname = ReadText(key),
+        ["Hostname"] = static (options, key) => options.Hostname = ReadString(key),
         ["Peers"] = static (options, key) => options.Peers = ReadPeers(key),
-        ["Secret"] = static (options, key) => options.Secret = ReadText(key),
-        ["StartTimeout"] = static (options, key) => options.StartTimeout = ReadTime(key),
-        ["StateDirectory"] = static (options, key) => options.StateDirectory = ReadText(key),
-        ["Addresses:Advertise"] = static (options, key) => options.Addresses.Advertise = ReadText(key),
-        ["Addresses:ControlSocket"] = static (options, key) => options.Addresses.ControlSocket = ReadText(key),
-        ["Addresses:DataPath"] = static (options, key) => options.Addresses.DataPath = ReadText(key),
-        ["Addresses:HttpPort"] = static (options, key) => options.Addresses.HttpPort = ReadNumber(key),
-        ["Addresses:Listen"] = static (options, key) => options.Addresses.Listen = ReadText(key),
-        ["Cluster:CanVote"] = static (options, key) => options.Cluster.CanVote = ReadSwitch(key),
+        ["Secret"] = static (options, key) => options.Secret = ReadString(key),
+        ["StartTimeout"] = static (options, key) => options.StartTimeout = ReadDuration(key),
+        ["StateDirectory"] = static (options, key) => options.StateDirectory = ReadString(key),
+        ["Addresses:Advertise"] = static (options, key) => options.Addresses.Advertise = ReadString(key),
+        ["Addresses:ControlSocket"] = static (options, key) => options.Addresses.ControlSocket = ReadString(key),
+        ["Addresses:DataPath"] = static (options, key) => options.Addresses.DataPath = ReadString(key),
+        ["Addresses:HttpPort"] = static (options, key) => options.Addresses.HttpPort = ReadInt32(key),
+        ["Addresses:Listen"] = static (options, key) => options.Addresses.Listen = ReadString(key),
+        ["Cluster:CanVote"] = static (options, key) => options.Cluster.CanVote = ReadBoolean(key),
         ["Cluster:FoundingHosts"] = static (options, key) => options.Cluster.FoundingHosts = ReadList(key),
-        ["Cluster:IsOptional"] = static (options, key) => options.Cluster.IsOptional = ReadSwitch(key),
-        ["Cluster:JoinAddress"] = static (options, key) => options.Cluster.JoinAddress = ReadText(key),
+        ["Cluster:IsOptional"] = static (options, key) => options.Cluster.IsOptional = ReadBoolean(key),
+        ["Cluster:JoinAddress"] = static (options, key) => options.Cluster.JoinAddress = ReadString(key),
 
-        ["Cluster:JoinToken"] = static (options, key) => options.Cluster.JoinToken = ReadText(key),
-        ["Cluster:Managers"] = static (options, key) => options.Cluster.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
-        ["Cluster:MinPeers"] = static (options, key) => options.Cluster.MinPeers = ReadNumber(key),
-        ["Cluster:Name"] = static (options, key) => options.Cluster.Name = ReadText(key),
-        ["Cluster:PreviousSecret"] = static (options, key) => options.Cluster.PreviousSecret = ReadText(key),
-        ["Cluster:Timeout"] = static (options, key) => options.Cluster.Timeout = ReadTime(key),
-        ["Leases:Duration"] = static (options, key) => options.Leases.Duration = ReadTime(key),
-        ["Leases:LongJobDuration"] = static (options, key) => options.Leases.LongJobDuration = ReadTime(key),
+        ["Cluster:JoinToken"] = static (options, key) => options.Cluster.JoinToken = ReadString(key),
+        ["Cluster:Managers"] = static (options, key) => options.Cluster.Managers = ReadString(key).Length == 0 ? null : ReadInt32(key),
+        ["Cluster:MinPeers"] = static (options, key) => options.Cluster.MinPeers = ReadInt32(key),
+        ["Cluster:Name"] = static (options, key) => options.Cluster.Name = ReadString(key),
+        ["Cluster:PreviousSecret"] = static (options, key) => options.Cluster.PreviousSecret = ReadString(key),
+        ["Cluster:Timeout"] = static (options, key) => options.Cluster.Timeout = ReadDuration(key),
+        ["Leases:Duration"] = static (options, key) => options.Leases.Duration = ReadDuration(key),
+        ["Leases:LongJobDuration"] = static (options, key) => options.Leases.LongJobDuration = ReadDuration(key),
         ["NewCluster:AddressPools"] = static (options, key) => options.NewCluster.AddressPools = ReadList(key),
-        ["NewCluster:AutoLock"] = static (options, key) => options.NewCluster.AutoLock = ReadSwitch(key),
-        ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadNumber(key),
+        ["NewCluster:AutoLock"] = static (options, key) => options.NewCluster.AutoLock = ReadBoolean(key),
+        ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadInt32(key),
         ["NewCluster:ExternalAuthorities"] = static (options, key) =>
             options.NewCluster.ExternalAuthorities = [
                 .. ReadEntries(key).Select(static text => SpecText.ParseExternalCa(text, File.ReadAllText)),
             ],
 
-        ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadNumber(key),
-        ["Placement:Availability"] = static (options, key) => options.Placement.Availability = ReadWord<NodeSpec.Types.Availability>(key),
+        ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadInt32(key),
+        ["Placement:Availability"] = static (options, key) => options.Placement.Availability = ReadEnum<NodeSpec.Types.Availability>(key),
         ["Placement:EngineLabels"] = ReadLabels,
         ["Placement:GenericResources"] = static (options, key) => options.Placement.GenericResources = ReadList(key),
-        ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadWord<RebalanceMode>(key),
-        ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadSwitch(key),
-        ["Recovery:MinFencingToken"] = static (options, key) => options.Recovery.MinFencingToken = ReadLargeNumber(key),
-        ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadSwitch(key),
-        ["Storage:IsEphemeral"] = static (options, key) => options.Storage.IsEphemeral = ReadText(key).Length == 0 ? null : ReadSwitch(key),
-        ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadTime(key),
-        ["Storage:UnlockKey"] = static (options, key) => options.Storage.UnlockKey = ReadText(key),
-        ["Tasks:AllowExec"] = static (options, key) => options.Tasks.AllowExec = ReadSwitch(key),
-        ["Tasks:StopOnShutdown"] = static (options, key) => options.Tasks.StopOnShutdown = ReadSwitch(key),
+        ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadEnum<RebalanceMode>(key),
+        ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadBoolean(key),
+        ["Recovery:MinFencingToken"] = static (options, key) => options.Recovery.MinFencingToken = ReadInt64(key),
+        ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadBoolean(key),
+        ["Storage:IsEphemeral"] = static (options, key) =>
+            options.Storage.IsEphemeral = ReadString(key).Length == 0 ? null : ReadBoolean(key),
+        ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadDuration(key),
+        ["Storage:UnlockKey"] = static (options, key) => options.Storage.UnlockKey = ReadString(key),
+        ["Tasks:AllowExec"] = static (options, key) => options.Tasks.AllowExec = ReadBoolean(key),
+        ["Tasks:StopOnShutdown"] = static (options, key) => options.Tasks.StopOnShutdown = ReadBoolean(key),
     };
 
     /// <summary>Gets the path of each option.</summary>
     public static IEnumerable<string> Keys => Setters.Keys;
 
     /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
-    public static void Read(IConfiguration configuration, SwarmNodeOptions options) =>
-        new ConfigurationReader<SwarmNodeOptions>(Setters).Read(configuration, options);
+    public static void Read(IConfiguration configuration, SwarmNodeOptions options) => Bind(configuration, options, Setters);
 
     /// <summary>Rejects a variable such as <c>Swarm_Peers</c>. Otherwise each host would silently create its own cluster.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the name of a variable has only one underscore.</exception>
@@ -92,7 +90,7 @@ internal static class NodeConfiguration
 
         foreach (IConfigurationSection label in labels.GetChildren())
         {
-            options.Placement.EngineLabels[label.Key] = ReadText(label);
+            options.Placement.EngineLabels[label.Key] = ReadString(label);
         }
     }
 }

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Testing;
@@ -31,9 +30,9 @@ public sealed class FakeJobs
         Sink = new ListSink(this);
     }
 
-    internal JobSink Sink { get; }
+    internal ListSink Sink { get; }
 
-    private JobCatalog Catalog => _services.GetRequiredService<JobCatalog>();
+    private JobPipeline Pipeline => _services.GetRequiredService<JobPipeline>();
 
     /// <summary>Gets all jobs of a type that were enqueued or set as a schedule, in their order. They stay in this list after they have run.</summary>
     /// <typeparam name="TJob">The type of the jobs.</typeparam>
@@ -44,7 +43,7 @@ public sealed class FakeJobs
         {
             foreach (ClaimCommand command in _commands)
             {
-                if (Catalog.ReadArguments(CreateJob(command)) is TJob job)
+                if (Pipeline.ReadArguments(CreateJob(command)) is TJob job)
                 {
                     jobs.Add(
                         new()
@@ -69,8 +68,8 @@ public sealed class FakeJobs
     public async Task<JobAttempt> RunAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
     {
         var single = new FakeJobs(_services);
-        await Catalog.CreateClient(_services, single.Sink).EnqueueAsync(job, options, cancellationToken);
-        return await Catalog.RunAsync(single._waiting.Single(), cancellationToken);
+        await Pipeline.CreateClient(single.Sink).EnqueueAsync(job, options, cancellationToken);
+        return await Pipeline.RunAsync(single._waiting.Single(), cancellationToken);
     }
 
     /// <summary>
@@ -87,7 +86,7 @@ public sealed class FakeJobs
             List<Claim> ended = _failed;
             try
             {
-                await Catalog.RunAsync(job, cancellationToken);
+                await Pipeline.RunAsync(job, cancellationToken);
                 ended = _succeeded;
             }
             finally
@@ -143,7 +142,7 @@ public sealed class FakeJobs
     private Claim Trigger(string scheduleId, string jobId)
     {
         Claim claim = _commands.Where(command => command.ScheduleId == scheduleId).Select(CreateJob).FirstOrDefault()
-            ?? Catalog.CreateScheduledJob(scheduleId)
+            ?? Pipeline.CreateScheduledJob(scheduleId)
             ?? throw new Core.SwarmException(Core.SwarmErrorCode.NotFound, $"there is no schedule '{scheduleId}'");
         claim.Key = jobId;
         claim.Job.Planned = new() { ScheduleId = scheduleId };
@@ -174,9 +173,11 @@ public sealed class FakeJobs
         }
     }
 
-    private sealed class ListSink(FakeJobs jobs) : JobSink
+    internal sealed class ListSink(FakeJobs jobs) : JobSink, IJobOutboxObserver
     {
-        public override bool IsFake => true;
+        // No relay runs without a node. SendAsync completes synchronously.
+        public void OnSaved(ReadOnlyMemory<byte> payload) =>
+            _ = SendAsync(ClaimCommand.Parser.ParseFrom(payload.Span), CancellationToken.None);
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
@@ -190,7 +191,7 @@ public sealed class FakeJobs
                             Core.SwarmErrorCode.FailedPrecondition,
                             "the batch has ended, so it accepts no more jobs"
                         );
-                    case ClaimAction.SetSchedule when jobs.Catalog.CreateScheduledJob(command.ScheduleId) is not null:
+                    case ClaimAction.SetSchedule when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             $"the code has the schedule '{command.ScheduleId}'. Use another id"

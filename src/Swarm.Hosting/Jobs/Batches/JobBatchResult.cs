@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api.Ext;
-
 namespace Swarm.Hosting;
 
 /// <summary>How the jobs of a batch have ended. All numbers are 0 for an empty batch. Immutable.</summary>
@@ -14,12 +12,4 @@ public sealed class JobBatchResult
 
     /// <summary>Gets the number of jobs that were cancelled or deleted before their end.</summary>
     public long Cancelled { get; init; }
-
-    internal static JobBatchResult Of(JobBatch.Types.Counts counts) =>
-        new()
-        {
-            Succeeded = counts.Succeeded,
-            Failed = counts.Failed,
-            Cancelled = counts.Cancelled,
-        };
 }

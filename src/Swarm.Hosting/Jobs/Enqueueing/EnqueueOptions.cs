@@ -4,8 +4,6 @@ namespace Swarm.Hosting;
 /// <summary>Options for one job. Immutable.</summary>
 public sealed record EnqueueOptions
 {
-    internal static readonly EnqueueOptions None = new();
-
     /// <summary>Gets the id of the job. A queue has at most one job with this id: see <see cref="IfExists"/>.</summary>
     /// <value>Default: null, which means a new id. A case-sensitive text of 1 to 256 characters.</value>
     public string? Id { get; init; }
@@ -18,7 +16,7 @@ public sealed record EnqueueOptions
     /// <value>Default: null, which means no order. A case-sensitive text of 1 to 256 characters.</value>
     public string? Group { get; init; }
 
-    /// <summary>Gets the partition, such as a tenant. The partitions of a queue take turns, and each has its own <see cref="JobQueueOptions.Limits"/>.</summary>
+    /// <summary>Gets the partition, such as a tenant. The partitions of a queue take turns, and each has its own <c>JobQueueOptions.Limits</c>.</summary>
     /// <value>Default: null. All jobs without one share a partition. A case-sensitive text of 1 to 256 characters.</value>
     public string? Partition { get; init; }
 
@@ -42,7 +40,7 @@ public sealed record EnqueueOptions
     public JobReference? After { get; init; }
 
     /// <summary>Gets the batch in which the job counts.</summary>
-    /// <value>Default: null. Pass the result of <see cref="JobBatches.StartAsync"/>, or <see cref="JobAttempt.Batch"/>.</value>
+    /// <value>Default: null. Pass the result of <c>JobBatches.StartAsync</c>, or <see cref="JobAttempt.Batch"/>.</value>
     public JobReference? Batch { get; init; }
 
     /// <summary>Gets values that <see cref="JobAttempt.Headers"/> has in each attempt. <see cref="JobMiddleware"/> can add more.</summary>

@@ -16,8 +16,9 @@ public sealed class EnqueueResult
     /// <summary>Gets the state of the job that was kept. Null unless the outcome is <see cref="EnqueueOutcome.AlreadyExists"/>.</summary>
     public JobState? ExistingState { get; init; }
 
-    /// <summary>Gets whether the cluster has stored the job, and forgets it after its success.</summary>
-    internal bool IsDeletedAtSuccess { get; init; }
+    /// <summary>Gets whether the cluster has stored the job under a generated id, and will delete it after it succeeds.</summary>
+    /// <value>False if the caller chose the id, or the job was written to an outbox.</value>
+    public bool IsDeletedOnSuccess { get; init; }
 }
 
 /// <summary>What an enqueue did. Later versions can add more.</summary>

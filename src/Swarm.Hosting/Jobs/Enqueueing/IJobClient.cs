@@ -2,11 +2,11 @@
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Adds jobs to the queues of this application. Each job runs at least once. <see cref="JobQueues"/> finds, awaits and changes jobs. Dependency injection
+/// Adds jobs to the queues of this application. Each job runs at least once. <c>JobQueues</c> finds, awaits and changes jobs. Dependency injection
 /// provides both. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It throws an <see cref="ArgumentException"/> for an argument out of its range. It throws a <see cref="Core.SwarmException"/>
+/// It throws an <see cref="ArgumentException"/> for an argument out of its range. It throws a <c>SwarmException</c>
 /// (Unavailable) if no leader responds for 10 s. The change may then be stored or not: repeat the call with the same id. Before the application
 /// has started, the first call starts the node, and calls wait for the cluster.
 /// <para>Each method that a later version adds has a default implementation, so your fakes continue to compile.</para>
@@ -20,9 +20,11 @@ public interface IJobClient
     /// <param name="cancellationToken">Ends the wait. The job can still be stored.</param>
     /// <returns>The id of the job, and whether it was added. A quorum has stored this.</returns>
     /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
-    /// <exception cref="Core.SwarmException">ResourceExhausted: the queue is full. NotFound: the job of <see cref="EnqueueOptions.After"/> does not exist.
-    /// FailedPrecondition: that job was cancelled, the batch has ended, or the existing job with this id is in another batch. InvalidArgument: the
-    /// job would wait for itself.</exception>
+    /// <remarks>
+    /// If the cluster rejects the job, the call throws a <c>SwarmException</c>. ResourceExhausted: the queue is full. NotFound: the
+    /// <see cref="EnqueueOptions.After"/> job does not exist. FailedPrecondition: that job was canceled, the batch has completed, or the
+    /// existing job with this id is in another batch. InvalidArgument: the job would wait for itself.
+    /// </remarks>
     Task<EnqueueResult> EnqueueAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Stores many jobs, in their order. This is much faster than to await each of them. It is not one transaction.</summary>

@@ -2,8 +2,8 @@
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -15,6 +15,8 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 {
     /// <summary>Long enough for a caller to read the result.</summary>
     public static readonly TimeSpan ShortRetention = TimeSpan.FromMinutes(1);
+
+    private static readonly EnqueueOptions DefaultOptions = new();
 
     public JobCatalog Catalog => catalog;
 
@@ -36,15 +38,16 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         await sink.WaitForStartAsync(cancellationToken);
         var results = new List<EnqueueResult>();
         var calls = new Queue<Task<EnqueueResult>>();
+
+        // Keep one batch in flight and the next one ready. An outbox writes to a database connection, which allows one call at a time.
+        int maxPending = sink.StoresLater ? 1 : 2 * ClaimLimits.MaxBatch;
         try
         {
             foreach (TJob job in jobs)
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 calls.Enqueue(await BeginAsync(job, options?.Invoke(job), cancellationToken));
-
-                // One call of the host is in flight, and the next one is ready.
-                while (calls.TryPeek(out Task<EnqueueResult>? first) && (first.IsCompleted || calls.Count >= 2 * ClaimLimits.MaxBatch))
+                while (calls.TryPeek(out Task<EnqueueResult>? first) && (first.IsCompleted || calls.Count >= maxPending))
                 {
                     results.Add(await calls.Dequeue());
                 }
@@ -77,7 +80,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     {
         TypedQueueWork<TJob> queue = catalog.GetQueue<TJob>();
         ArgumentNullException.ThrowIfNull(job);
-        return await RunMiddlewareAsync(job, queue, options ?? EnqueueOptions.None, SendAsync, cancellationToken);
+        return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
 
         async Task<EnqueueResult> SendAsync(EnqueueOptions final)
         {
@@ -92,7 +95,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 Queue = queue.Name,
                 Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
                 ExistingState = existing,
-                IsDeletedAtSuccess = final.Id is null && !sink.StoresLater,
+                IsDeletedOnSuccess = final.Id is null && !sink.StoresLater,
             };
         }
     }
@@ -120,7 +123,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             {
                 if (index == all.Length)
                 {
-                    return await send(context.GetFinalOptions());
+                    return await send(GetFinalOptions(context));
                 }
 
                 Task<EnqueueResult>? call = all[index].EnqueueAsync(context, () => CallAsync(index + 1), cancellationToken);
@@ -158,10 +161,27 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 Job = job,
                 Limit = (uint)queue.Options.MaxJobs,
                 IfExists = (ClaimCommand.Types.IfExists)options.IfExists,
-                HasPredecessorExisted = options.After?.HasExisted == true,
-                After = options.After?.ClaimId ?? "",
-                Batch = options.Batch?.ClaimId ?? "",
+                HasPredecessorExisted = options.After?.SucceededIfMissing == true,
+                After = GetClaimId(options.After),
+                Batch = GetClaimId(options.Batch),
             },
+        };
+    }
+
+    private static string GetClaimId(JobReference? job) =>
+        job is null ? "" : ClaimIds.Of(ClaimIds.OfWork(WorkKind.Queue, job.Queue), job.Id);
+
+    private static EnqueueOptions GetFinalOptions(EnqueueContext context)
+    {
+        var headers = new Dictionary<string, string>(context.Headers);
+        foreach ((string name, string value) in context.Options.Headers ?? new Dictionary<string, string>())
+        {
+            headers[name] = value;
+        }
+
+        return context.Options with
+        {
+            Headers = headers,
         };
     }
 
@@ -213,7 +233,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
     private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
     {
-        public override bool StoresLater => inner.StoresLater;
+        internal override bool StoresLater => inner.StoresLater;
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {

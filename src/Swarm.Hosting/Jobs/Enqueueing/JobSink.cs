@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
-/// <summary>Receives the commands that add jobs: the cluster, the outbox of a database, or a list of a test. Only for other Swarm packages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>The destination of an application's job commands. Register a singleton to replace the cluster with a test double.</summary>
+/// <remarks>Implementations must be thread-safe. <see cref="JobPipeline"/> runs the jobs that a sink has collected.</remarks>
+[Experimental("SWARM001")]
 public abstract class JobSink
 {
     /// <summary>Gets whether a job may never reach the cluster, although this sink has received it.</summary>
-    public virtual bool StoresLater => false;
-
-    /// <summary>Gets whether this sink belongs to a test, and no node runs.</summary>
-    public virtual bool IsFake => false;
+    internal virtual bool StoresLater => false;
 
     /// <summary>Gets the runner, for calls that wait or list.</summary>
     /// <exception cref="InvalidOperationException">This program has no node.</exception>
@@ -20,9 +18,9 @@ public abstract class JobSink
         throw new InvalidOperationException("To wait for jobs, to list them, or to read schedules, a program needs a running node.");
 
     /// <summary>Waits until commands are received in the order of their calls.</summary>
-    public virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    internal virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Receives a command. It throws if the command is rejected.</summary>
+    /// <summary>Executes a command, such as an enqueue or a schedule change. Throw to reject it: the caller gets the exception.</summary>
     public abstract Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken);
 }
 
@@ -31,7 +29,7 @@ internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
 {
     internal override ClaimRunner Runner => runner;
 
-    public override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
+    internal override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {

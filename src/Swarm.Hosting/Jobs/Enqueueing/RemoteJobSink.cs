@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;

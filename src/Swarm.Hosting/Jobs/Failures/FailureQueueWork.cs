@@ -21,7 +21,7 @@ internal sealed class FailureQueueWork<TJob, THandler>(
         {
             Job = TypedQueueWork<TJob>.Deserialize(job.Arguments, json),
             Id = failure.Key,
-            Error = JobError.Of(failure.Error, failure.ErrorType),
+            Error = JobInfo.CreateError(failure.Error, failure.ErrorType),
         };
     }
 

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
-
 namespace Swarm.Hosting;
 
 /// <summary>A handler throws this to run its job again later, for example after a response with Retry-After. This is no failure, and uses no retry.</summary>
@@ -14,7 +12,7 @@ public sealed class JobDeferredException : Exception
     public JobDeferredException(TimeSpan delay)
         : base($"The job runs again in {delay}.")
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, ClaimLimits.MaxDelay);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, TimeSpan.FromDays(366));
         Delay = delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 

@@ -9,6 +9,4 @@ public sealed class JobError
 
     /// <summary>Gets the text for people, with at most 1,000 characters. It has the types and the messages of an exception and its inner ones.</summary>
     public required string Message { get; init; }
-
-    internal static JobError Of(string message, string type) => new() { Message = message, ExceptionType = type.Length == 0 ? null : type };
 }

@@ -27,18 +27,4 @@ public sealed class EnqueueContext
 
     /// <summary>Gets or sets the other options. A schedule uses only the partition and the priority.</summary>
     public EnqueueOptions Options { get; set; }
-
-    internal EnqueueOptions GetFinalOptions()
-    {
-        var headers = new Dictionary<string, string>(Headers);
-        foreach ((string name, string value) in Options.Headers ?? new Dictionary<string, string>())
-        {
-            headers[name] = value;
-        }
-
-        return Options with
-        {
-            Headers = headers,
-        };
-    }
 }

@@ -7,7 +7,7 @@ namespace Swarm.Hosting;
 /// </summary>
 public abstract class JobMiddleware
 {
-    /// <summary>Runs around an enqueue, and around <see cref="JobSchedules.SetAsync"/>. The caller gets its exceptions.</summary>
+    /// <summary>Runs around an enqueue, and around <c>JobSchedules.SetAsync</c>. The caller gets its exceptions.</summary>
     /// <param name="context">The job. Change its headers and options before you call <paramref name="next"/>.</param>
     /// <param name="next">Calls the next middleware, and then stores the job.</param>
     /// <param name="cancellationToken">The token of the caller.</param>

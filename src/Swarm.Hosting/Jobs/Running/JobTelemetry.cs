@@ -15,6 +15,7 @@ internal sealed class JobTelemetry : IDisposable
     private const string Process = "process";
     private const string Listener = "a listener of metrics or activities";
 
+    private static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
     private static readonly Meter Meter = new(SwarmTelemetry.Jobs);
     private static readonly InstrumentAdvice<double> Durations = new()
     {
@@ -59,7 +60,7 @@ internal sealed class JobTelemetry : IDisposable
         _job = ClaimIds.GetName(work);
         _time = runner.ApplicationTime;
         _started = _time.GetTimestamp();
-        if (!NodeTelemetry.Activities.HasListeners())
+        if (!Activities.HasListeners())
         {
             return;
         }
@@ -67,7 +68,7 @@ internal sealed class JobTelemetry : IDisposable
         _ = ActivityContext.TryParse(traceParent, traceState: null, isRemote: true, out ActivityContext parent);
         try
         {
-            _activity = NodeTelemetry.Activities.StartActivity(
+            _activity = Activities.StartActivity(
                 operation,
                 operation == Send ? ActivityKind.Producer : ActivityKind.Consumer,
                 parent,

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -48,9 +47,9 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         using AttemptTimer? timer = options.Timeout is { } timeout ? new AttemptTimer(run, runner, timeout) : null;
         try
         {
-            JobAttempt attempt = JobAttempt.Of(run.Claim, (run, runner));
+            HostedAttempt attempt = HostedAttempt.Of(run.Claim, (run, runner));
             await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
-            return CreateSuccess(run, attempt.Result);
+            return CreateSuccess(run, attempt.ResultText);
         }
         catch (Exception e) when (Unwrap(e) is JobDeferredException deferred)
         {
@@ -98,7 +97,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     public abstract object Read(JobRecord job);
 
     /// <summary>Calls the middleware and the handler, in a new scope.</summary>
-    public async Task InvokeAsync(Claim claim, JobAttempt attempt, CancellationToken stop)
+    public async Task InvokeAsync(Claim claim, HostedAttempt attempt, CancellationToken stop)
     {
         object job = Read(claim.Job);
         using IDisposable? logScope = _scopeLogger?.BeginScope(new JobLogScope(attempt));
@@ -156,8 +155,8 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         );
     }
 
-    private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result) =>
-        run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result.Text), Run = run.Measured });
+    private static ClaimCommand CreateSuccess(ClaimRun run, string result) =>
+        run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result), Run = run.Measured });
 
     private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
     {
@@ -216,7 +215,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         }
     }
 
-    private async Task HandleAsync(ClaimRun run, JobAttempt attempt, ClaimRunner runner)
+    private async Task HandleAsync(ClaimRun run, HostedAttempt attempt, ClaimRunner runner)
     {
         ClaimRun.Current = run;
         using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);

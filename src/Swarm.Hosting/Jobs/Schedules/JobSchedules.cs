@@ -116,7 +116,7 @@ public class JobSchedules
         {
             Id = command.Key,
             Queue = ClaimIds.GetName(result.Work),
-            IsDeletedAtSuccess = true,
+            IsDeletedOnSuccess = true,
         };
     }
 

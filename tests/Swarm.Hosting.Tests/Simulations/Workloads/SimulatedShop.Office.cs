@@ -135,9 +135,10 @@ internal sealed partial class SimulatedShop
         {
             _tokensOfBigTenant.Add(attempt.FencingToken);
         }
-        else if (IsCalmSince(call.Enqueued) && attempt is { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
+        else if (IsCalmSince(call.Enqueued) && attempt is HostedAttempt { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
         {
-            int turns = _tokensOfBigTenant.Count(token => attempt.Run!.Claim.Position < token && token < attempt.FencingToken);
+            long enqueuedAt = ((HostedAttempt)attempt).Run!.Claim.Position;
+            int turns = _tokensOfBigTenant.Count(token => enqueuedAt < token && token < attempt.FencingToken);
             Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
         }
     }
@@ -145,7 +146,7 @@ internal sealed partial class SimulatedShop
     // A job keeps its position in all its attempts. So another position is another job.
     private void RequireOneJob(string name, JobAttempt attempt)
     {
-        long position = attempt.Run!.Claim.Position;
+        long position = ((HostedAttempt)attempt).Run!.Claim.Position;
         Require(_positions.GetValueOrDefault(name, position) == position, $"{name} has added two jobs");
         _positions[name] = position;
     }
@@ -188,7 +189,7 @@ internal sealed partial class SimulatedShop
 
     private void OnRaceStarted(Step step, JobAttempt attempt)
     {
-        Claim claim = attempt.Run!.Claim;
+        Claim claim = ((HostedAttempt)attempt).Run!.Claim;
         Require(WasClockSet || claim.SinceMs >= step.RunAtMs, $"{attempt.JobId} has started before its time");
         if (!_races.TryGetValue(step.Other, out (DateTimeOffset Enqueued, long? LowToken) race))
         {

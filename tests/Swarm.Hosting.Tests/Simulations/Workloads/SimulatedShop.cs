@@ -261,7 +261,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
     private void OnAttempt(SimulatedHost host, JobAttempt attempt)
     {
-        ClaimRun run = attempt.Run!;
+        ClaimRun run = ((HostedAttempt)attempt).Run!;
         _hostsOfJob.TryAdd(attempt.JobId, []);
         _hostsOfJob[attempt.JobId].Add(host);
         CrashRecord crashes = run.Claim.Crashes ?? new();
@@ -408,7 +408,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             await Task.Delay(job.Time, branch.Host.Time, cancellationToken);
             if (job.Crashes)
             {
-                CrashRecord crashes = attempt.Run!.Claim.Crashes ?? new();
+                CrashRecord crashes = ((HostedAttempt)attempt).Run!.Claim.Crashes ?? new();
                 string[] lost = [.. crashes.DeadLeaseIds, .. crashes.LostLeaseIds];
                 branch.Shop._explainedDeaths.UnionWith(lost.Length + 1 == ClaimLimits.MaxDeaths ? lost : []);
                 branch.Shop.Crash(branch.Host);
