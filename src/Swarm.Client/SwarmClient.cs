@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Client.Internal;
@@ -162,6 +163,13 @@ public partial class SwarmClient : IAsyncDisposable
     /// <remarks>If the client knows several managers, it prefers a manager that has a leader.</remarks>
     public virtual SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
         new(Invoker.Intercept(new EarlierStateInterceptor(onEarlierState)), _time);
+
+    /// <summary>
+    /// Returns options that make <see cref="Invoker"/> retry a feature's unary write after a lost connection or leader change. The method
+    /// must be idempotent, or detect duplicates: every attempt carries the same <c>swarm-idempotency-key</c> header.
+    /// </summary>
+    [Experimental("SWARM001")]
+    public static CallOptions AllowRetries(CallOptions options) => RetryInterceptor.AllowRetries(options);
 
     /// <summary>Closes the connection if this client created it.</summary>
     /// <returns>Completes when the connection is closed.</returns>

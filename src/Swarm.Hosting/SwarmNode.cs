@@ -90,7 +90,7 @@ public class SwarmNode : IAsyncDisposable
     public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Addresses.Advertise, _context.Addresses.Listen);
 
     /// <summary>Gets the current status of the node.</summary>
-    public virtual SwarmNodeStatus Status => _status.Read([.. Features.SelectMany(static feature => feature.Problems)]);
+    public virtual SwarmNodeStatus Status => _status.Read([.. Features.SelectMany(feature => feature.CheckHealth(_context.Logger))]);
 
     /// <summary>Gets or sets whether the tasks stop with the node. The node reads this value when it stops.</summary>
     /// <value>Default: <see cref="NodeTaskOptions.StopOnShutdown"/>. The tasks of an ephemeral node always stop.</value>
@@ -99,6 +99,9 @@ public class SwarmNode : IAsyncDisposable
         get => _context.StopsTasks;
         set => _life.SetStopsTasks(value);
     }
+
+    /// <summary>Gets a status that a feature can read from its own health check without recursing.</summary>
+    internal SwarmNodeStatus StatusWithoutFeatures => _status.Read([]);
 
     internal NodeContext Context => _context;
 
@@ -373,6 +376,10 @@ public class SwarmNode : IAsyncDisposable
         _life.Dispose();
         _telemetry.Dispose();
     }
+
+    /// <summary>Returns why a host feature is not ready yet, or null if all are.</summary>
+    internal string? FindFeatureStartProblem() =>
+        Features.Select(feature => feature.CheckReadiness(_context.Logger)).FirstOrDefault(static problem => problem is not null);
 
     /// <summary>Lets the features of the host follow this node. Call it once, before the start.</summary>
     internal void Attach(HostFeature[] features)

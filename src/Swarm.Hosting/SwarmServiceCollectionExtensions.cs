@@ -196,7 +196,7 @@ public static class SwarmServiceCollectionExtensions
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
-            HasClaims = registered?.IsService(typeof(ClaimRunner)) == true,
+            HasVitalSession = registered?.IsService(typeof(HostFeatureContext)) == true,
             HandoverTimeout = GetHandoverTimeout(services),
         };
 

@@ -33,6 +33,11 @@ internal sealed class FeatureRoles
                 // A local call is always allowed on the leader, so it must also be allowed when a follower forwards it.
                 _roles.Add(method, callers | AllowedCallers.Manager);
             }
+
+            if (feature.VitalMethods.Concat(feature.IdempotentMethods).Except(feature.Roles.Keys).FirstOrDefault() is { } unknown)
+            {
+                throw new ArgumentException($"Feature '{feature.Name}' lists '{unknown}' as vital or idempotent. Add it to Roles too.");
+            }
         }
     }
 

@@ -30,6 +30,17 @@ public abstract class ManagerFeature
     /// <remarks>Managers can call every listed method. <see cref="AllowedCallers.Anyone"/> is not supported.</remarks>
     public virtual IReadOnlyDictionary<string, AllowedCallers> Roles => ReadOnlyDictionary<string, AllowedCallers>.Empty;
 
+    /// <summary>Gets the methods in <see cref="Roles"/> that nodes can call while the thread pool is starved. Default: none.</summary>
+    /// <remarks>
+    /// Their handlers share dedicated threads with Raft, so they must never block. Register the feature on calling workers too. A manager
+    /// that does not list a method rejects such calls with <c>Unimplemented</c>.
+    /// </remarks>
+    public virtual IReadOnlyList<string> VitalMethods => [];
+
+    /// <summary>Gets the unary methods in <see cref="Roles"/> that a follower may resend to a new leader. Default: none.</summary>
+    /// <remarks>Methods named <c>Get…</c> or <c>List…</c> are always treated as idempotent.</remarks>
+    public virtual IReadOnlyList<string> IdempotentMethods => [];
+
     /// <summary>Gets the controller factories, which the leader calls for each term and after each failure. Default: none.</summary>
     public virtual IReadOnlyList<Func<FeatureContext, IController>> Controllers => [];
 

@@ -162,6 +162,11 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
 
+    /// <summary>Lists the <see cref="ManagerFeature.VitalMethods"/> of all features, which workers need to know as well.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<string> ListVitalMethods() => [.. CreateFeatures().SelectMany(static feature => feature.VitalMethods)];
+
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];
 

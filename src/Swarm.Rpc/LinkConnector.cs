@@ -22,12 +22,15 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
 {
     private readonly GrpcConnector _http2 = new(trust, options);
 
+    /// <summary>Gets the full names of the feature methods that also use a link. Default: none.</summary>
+    public IReadOnlyList<string> VitalFeatureMethods { get; init; } = [];
+
     /// <inheritdoc/>
     public IRpcConnection Connect(string address, string serverName)
     {
         EndPoint endPoint = RpcAddress.Parse(address);
         return endPoint is IPEndPoint or DnsEndPoint
-            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2)
+            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2) { VitalFeatureMethods = VitalFeatureMethods }
             : _http2.Connect(address, serverName);
     }
 
@@ -73,6 +76,8 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
             };
         }
 
+        public required IReadOnlyList<string> VitalFeatureMethods { get; init; }
+
         public CallInvoker Invoker { get; }
 
         public int Generation
@@ -106,7 +111,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
         }
 
         private CallInvoker Select(IMethod method, object? request) =>
-            VitalMethods.Contains(method.FullName) && !IsTooLarge(request) && FindLink(method.Type) is { } link
+            VitalMethods.Contains(method.FullName, VitalFeatureMethods) && !IsTooLarge(request) && FindLink(method.Type) is { } link
                 ? new PacketCallInvoker(link.Begin, _options.MaxSendSize, passesObjects: false)
                 : GetHttp2();
 

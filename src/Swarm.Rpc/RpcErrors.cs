@@ -54,8 +54,6 @@ public static class RpcErrors
 
     /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static SwarmErrorCode ToErrorCode(StatusCode status) =>
         status switch
         {

@@ -64,6 +64,21 @@ public sealed class EmbeddingDocumentTests : IDisposable
         Assert.Equal("held taken", printed.Trim().ReplaceLineEndings(" "));
     }
 
+    [Fact]
+    public async Task HostFeature_AsTheOnlyWork_StartsTheNodeAndSavesItsState()
+    {
+        string directory = Path.Combine(_home, "crashes");
+
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/extend-managers.md",
+            "class CrashDetector",
+            ("/var/lib/app/node", directory)
+        );
+
+        Assert.Equal("False", printed.Trim());
+        Assert.Equal("stopped\n", await File.ReadAllTextAsync(Path.Combine(directory, "feature-crash-detector")));
+    }
+
     private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(

@@ -466,5 +466,8 @@ public class WorkOperations
     }
 
     private Task<ClaimResults> WriteAsync(ClaimCommands request, CancellationToken cancellationToken) =>
-        ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken), Unimplemented);
+        ApiCalls.CallAsync(
+            _calls.Claims.WriteAsync(request, SwarmClient.AllowRetries(new CallOptions(cancellationToken: cancellationToken))),
+            Unimplemented
+        );
 }

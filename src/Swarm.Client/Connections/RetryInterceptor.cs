@@ -21,6 +21,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     // A client can use the invoker of another client. It does not retry errors that have a reason.
     private const string EndedReason = "retries-ended";
 
+    private const string RetryableHeader = "swarm-retryable";
+
     // Calls with a longer pause between them belong to different operations.
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
@@ -28,7 +30,6 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     private static readonly string[] Services =
     [
         "docker.swarmkit.v1.Control",
-        "swarm.ext.v1.Claims",
         "swarm.ext.v1.Clients",
         "swarm.ext.v1.CustomResources",
         "swarm.ext.v1.DashboardLinks",
@@ -44,6 +45,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     private readonly ConcurrentStack<Session> _idleSessions = new();
     private long _lastResponse;
 
+    public static CallOptions AllowRetries(CallOptions options) => WithHeader(options, RetryableHeader, "1");
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
@@ -51,7 +54,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     )
     {
         bool isRead = Failover.IsRead(context.Method);
-        if (!isRead && !Services.Contains(context.Method.ServiceName))
+        if (!isRead && !Services.Contains(context.Method.ServiceName) && context.Options.Headers?.Get(RetryableHeader) is null)
         {
             return continuation(request, context);
         }

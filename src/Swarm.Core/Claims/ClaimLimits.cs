@@ -79,6 +79,9 @@ public static class ClaimLimits
     /// <summary>The earlier processes whose normal stop a node remembers.</summary>
     public const int MaxStoppedProcesses = 8;
 
+    /// <summary>The padding, in bytes, of a renewal on a new route. It fills a jumbo frame, which exposes an MTU black hole.</summary>
+    public const int RenewalPaddingBytes = 9_000;
+
     /// <summary>The commands in one call, and the claims in one transaction or message.</summary>
     public const int MaxBatch = 1_000;
 

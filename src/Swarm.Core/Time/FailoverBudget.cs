@@ -7,7 +7,7 @@ namespace Swarm.Core.Internal;
 /// <summary>
 /// The timeouts that decide whether a healthy host keeps its lease when the leader or a connection fails. They are defined together because
 /// they share one budget: detecting the failure, an election with one split vote, and reaching the new leader must all fit within
-/// <see cref="StopAfter"/>, at round trips of up to 100 ms.
+/// two thirds of <see cref="LeaseDuration"/>, at round trips of up to 100 ms.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FailoverBudget
@@ -30,21 +30,12 @@ public static class FailoverBudget
     /// <summary>Gets the default Raft tick: 100 ms. An election timeout is 10 to 15 ticks.</summary>
     public static TimeSpan Tick => LeaseDuration / 60;
 
+    /// <summary>Gets how long a forwarded call can take before its connection is probed: 500 ms.</summary>
+    public static TimeSpan SlowCall => LeaseDuration / 12;
+
     /// <summary>Gets how long a probe waits on an open connection before it also tries a new one.</summary>
     /// <param name="electionTimeout">The minimum election timeout.</param>
     public static TimeSpan RedialAfter(TimeSpan electionTimeout) => electionTimeout * 0.2;
-
-    /// <summary>Gets the interval between lease renewals.</summary>
-    /// <param name="lease">The lease duration.</param>
-    public static TimeSpan RenewInterval(TimeSpan lease) => lease / 12;
-
-    /// <summary>Gets how long a renewal can go unanswered before the host also tries other managers.</summary>
-    /// <param name="lease">The lease duration.</param>
-    public static TimeSpan HedgeDelay(TimeSpan lease) => lease / 6;
-
-    /// <summary>Gets how long a host keeps working after it sent its last successful renewal.</summary>
-    /// <param name="lease">The lease duration.</param>
-    public static TimeSpan StopAfter(TimeSpan lease) => lease * 2 / 3;
 
     /// <summary>Gets the padding for a response: as much as the request had, up to <see cref="PaddingBytes"/>.</summary>
     public static ByteString Echo(ByteString padding) => padding.Length <= PaddingBytes ? padding : Padding;

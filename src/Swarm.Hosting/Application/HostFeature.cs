@@ -1,39 +1,97 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
+
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Everything that one feature adds to a host: its start, its stop and its health. A feature registers itself as a singleton of this type.
-/// <see cref="SwarmNodeHostedService"/> calls the methods in the order in which they are declared here. Thread-safe.
+/// Code that starts and stops with a node of any role, and contributes to its health. Register it with <c>AddHostFeature</c>, and inject
+/// <see cref="HostFeatureContext"/> to reach the node.
 /// </summary>
-internal abstract class HostFeature
+/// <remarks>
+/// Members are called from any thread. The shutdown methods run even if the node never started. If one throws, shutdown continues, and the
+/// host's <c>StopAsync</c> rethrows the exception once the node has stopped.
+/// </remarks>
+[Experimental("SWARM001")]
+public abstract class HostFeature
 {
-    /// <summary>Gets what is wrong now, for the health check. It must not block.</summary>
-    public virtual IEnumerable<FeatureProblem> Problems => [];
+    private int _hasLoggedCheckFailure;
 
-    /// <summary>Finds the mistakes that end the start of the host, before the node starts.</summary>
-    public virtual void Validate() { }
+    /// <summary>Gets one line per problem that degrades this host's health. Must not block. An exception counts as a problem.</summary>
+    public virtual IEnumerable<string> Problems => [];
 
-    /// <summary>Runs when the node belongs to its cluster. The first call of the application can cause this before the start of the host.</summary>
+    /// <summary>Gets lines that the health check shows without changing its status. Must not block.</summary>
+    public virtual IEnumerable<string> Notices => [];
+
+    /// <summary>Gets the problems that make this host unhealthy, so that it receives no traffic.</summary>
+    internal virtual IEnumerable<string> Failures => [];
+
+    /// <summary>Runs once the node has started, which can be before the host starts. An exception fails the host's startup.</summary>
     public virtual Task OnNodeStartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs in the start of the host, before its later services. In a web application, the node can still wait for other machines.</summary>
-    public virtual Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Runs when the node and all services of the host have started.</summary>
-    public virtual Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Finds why a new host is not ready for a rollout to continue. Null if it is.</summary>
+    /// <summary>Returns why a starting host is not ready yet, or null if it is. Must not block. An exception means not ready.</summary>
     public virtual string? FindStartProblem() => null;
 
-    /// <summary>Runs after each later start of the manager part, in the node's mailbox.</summary>
-    public virtual void OnPromoted() { }
-
-    /// <summary>Runs once, as soon as the host begins to stop.</summary>
+    /// <summary>Runs once, as soon as shutdown begins. Stop accepting new work here.</summary>
     public virtual void BeginStop() { }
 
-    /// <summary>Ends the work that needs the other services of the application, before the first of them stops.</summary>
+    /// <summary>Finishes work that needs the application's hosted services, before the first of them stops.</summary>
+    /// <param name="cancellationToken">Canceled when the shutdown timeout expires. Honor it: the node waits for this method.</param>
     public virtual Task DrainAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs after the last service has stopped, while the node still runs. It runs again with a cancelled token at the disposal.</summary>
+    /// <summary>Runs after the last hosted service has stopped, while the node is still running. Must be idempotent.</summary>
+    /// <param name="cancellationToken">As for <see cref="DrainAsync"/>. Disposing the host calls this again with a canceled token.</param>
     public virtual Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Checks the configuration before the node starts. An exception fails the host's startup.</summary>
+    internal virtual void Validate() { }
+
+    /// <summary>Runs before later hosted services start. In a web application, the node may still be waiting for other machines.</summary>
+    internal virtual Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Runs when the node and all hosted services have started.</summary>
+    internal virtual Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Runs after each later start of the manager part, in the node's mailbox.</summary>
+    internal virtual void OnPromoted() { }
+
+    internal IReadOnlyList<FeatureProblem> CheckHealth(ILogger logger)
+    {
+        try
+        {
+            return
+            [
+                .. Failures.Select(static text => new FeatureProblem(text, IsFailure: true)),
+                .. Problems.Select(static text => new FeatureProblem(text)),
+                .. Notices.Select(FeatureProblem.Notice),
+            ];
+        }
+        catch (Exception e)
+        {
+            return [new FeatureProblem(ReportFailedCheck(logger, "the health check", e))];
+        }
+    }
+
+    internal string? CheckReadiness(ILogger logger)
+    {
+        try
+        {
+            return FindStartProblem();
+        }
+        catch (Exception e)
+        {
+            return ReportFailedCheck(logger, "the readiness check", e);
+        }
+    }
+
+    private string ReportFailedCheck(ILogger logger, string check, Exception error)
+    {
+        // Checks are polled, so logging every failure would flood the log.
+        if (Interlocked.Exchange(ref _hasLoggedCheckFailure, 1) == 0)
+        {
+            HostingLog.HostFeatureFailed(logger, GetType().Name, check, error);
+        }
+
+        return $"host feature {GetType().Name} threw {error.GetType().Name} during {check}";
+    }
 }

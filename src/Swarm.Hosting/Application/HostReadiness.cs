@@ -12,7 +12,7 @@ public static class HostReadiness
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Waits until the node can run tasks, and the leader knows the jobs and keyed work of the host.</summary>
+    /// <summary>Waits until the node can run tasks, and its host features are ready.</summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Completes when the host is ready.</returns>
@@ -23,7 +23,7 @@ public static class HostReadiness
         TimeProvider time = services.GetRequiredService<IMailboxFactory>().Time;
         TimeSpan timeout = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StartTimeout;
         long started = time.GetTimestamp();
-        while (!node.Status.IsReady || node.Features.Any(static feature => feature.FindStartProblem() is not null))
+        while (!node.Status.IsReady || node.FindFeatureStartProblem() is not null)
         {
             if (time.GetElapsedTime(started) > timeout)
             {

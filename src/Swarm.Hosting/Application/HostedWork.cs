@@ -1,22 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Hosting;
 
-/// <summary>Runs a hosted service as one piece of work, which ends when the service ends.</summary>
-internal static class HostedWork
+/// <summary>Runs an application's hosted service on demand, for example while this host owns a partition. Thread-safe.</summary>
+[Experimental("SWARM001")]
+public static class HostedWork
 {
+    /// <summary>Registers a scoped context type, so that the hosted service and its dependencies can inject it.</summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="method">Your registration method's name. It appears in the error if the context is requested in another scope.</param>
+    public static void AddContext<TContext>(IServiceCollection services, string method)
+        where TContext : class
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(method);
+        services.TryAddScoped<ScopeValue<TContext>>();
+        services.TryAddScoped<TContext>(scope =>
+            scope.GetRequiredService<ScopeValue<TContext>>().Value
+            ?? throw new InvalidOperationException($"{typeof(TContext).Name} is only available in work that was added with {method}.")
+        );
+    }
+
     /// <summary>
-    /// Creates a hosted service and runs it. A <see cref="BackgroundService"/> ends with its <c>ExecuteAsync</c>. Any other service runs
-    /// until the token is cancelled. Does not log its exception.
+    /// Creates, starts, stops and disposes a hosted service. A <see cref="BackgroundService"/> runs until its <c>ExecuteAsync</c> returns;
+    /// any other service runs until the token is canceled.
     /// </summary>
-    /// <param name="services">The services for the constructor.</param>
-    /// <param name="onStarted">Receives the service after its start. Can be null.</param>
-    /// <param name="stop">Requests the service to stop.</param>
-    /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
-    public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+    /// <param name="scope">The services of a scope dedicated to this run. The caller disposes it.</param>
+    /// <param name="context">The context to inject in that scope.</param>
+    /// <param name="onStarted">Receives the service once it has started. Can be null.</param>
+    /// <param name="stop">Asks the service to stop.</param>
+    /// <returns>A task that completes once the service is disposed. It carries the service's exception, which is not logged.</returns>
+    /// <exception cref="InvalidOperationException">The context type was not registered with <see cref="AddContext"/>.</exception>
+    public static Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T, TContext>(
+        IServiceProvider scope,
+        TContext context,
+        Action<IHostedService>? onStarted,
+        CancellationToken stop
+    )
+        where T : class, IHostedService
+        where TContext : class
+    {
+        ArgumentNullException.ThrowIfNull(scope);
+        ArgumentNullException.ThrowIfNull(context);
+        ScopeValue<TContext> slot = scope.GetService<ScopeValue<TContext>>()
+            ?? throw new InvalidOperationException($"{typeof(TContext).Name} is not registered. Call HostedWork.AddContext first.");
+        slot.Value = context;
+        return RunAsync<T>(scope, onStarted, stop);
+    }
+
+    internal static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         IServiceProvider services,
         Action<IHostedService>? onStarted,
         CancellationToken stop
@@ -109,5 +145,11 @@ internal static class HostedWork
         // A host also calls this method after the work has ended. The token would only end the wait for the work.
         await service.StopAsync(CancellationToken.None);
         await ended;
+    }
+
+    private sealed class ScopeValue<T>
+        where T : class
+    {
+        public T? Value { get; set; }
     }
 }

@@ -9,25 +9,12 @@ namespace Swarm.Hosting;
 /// <param name="Timeout">The time after which the host gives up. Null if it has no limit.</param>
 internal sealed record StopTimes(TimeSpan? Timeout)
 {
-    public static readonly StopTimes Unlimited = new(Timeout: null);
-
-    /// <summary>The default of <see cref="HostOptions.ShutdownTimeout"/>. It bounds the wait for a leader if the host sets no limit.</summary>
-    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
-
     // Timers support at most 49 days.
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
-    private static readonly TimeSpan MaxReserve = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxReserve = TimeSpan.FromSeconds(5);
 
-    /// <summary>Gets the latest time for the cancellation of jobs and keys, whatever their grace period is.</summary>
-    public TimeSpan? CancelWork => Timeout - Reserve;
-
-    /// <summary>Gets the latest time for the cancellation of locks, and for the stop of the other services.</summary>
-    public TimeSpan? CancelLocks => Timeout - (Reserve / 2);
-
-    /// <summary>Gets the time after which the node stops, although work ignores its token.</summary>
-    public TimeSpan? LeaveWork => Timeout - (Reserve / 4);
-
-    private TimeSpan? Reserve => Timeout / 2 < MaxReserve ? Timeout / 2 : MaxReserve;
+    /// <summary>Gets when draining must be over, so that the application's hosted services have time to stop.</summary>
+    public TimeSpan? DrainTimeout => Timeout - (Timeout / 4 < MaxReserve ? Timeout / 4 : MaxReserve);
 
     public static StopTimes Of(IServiceProvider services) =>
         new(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.ExceptionServices;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -25,6 +26,7 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     private readonly InspectionTool? _tool;
     private readonly bool _hasOnlyOwnTasks;
     private Task? _start;
+    private ExceptionDispatchInfo? _stopFailure;
     private int _hasBegunStop;
 
     public SwarmNodeHostedService(
@@ -83,9 +85,9 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     {
         BeginStop();
         Task tasksEnded = _hasOnlyOwnTasks
-            ? _node.Context.Mailbox.RunAsync(() => _node.Life.DrainAsync(StopTimes.Of(_services).CancelLocks, cancellationToken))
+            ? _node.Context.Mailbox.RunAsync(() => _node.Life.DrainAsync(StopTimes.Of(_services).DrainTimeout, cancellationToken))
             : Task.CompletedTask;
-        await CallAllAsync(feature => feature.DrainAsync(cancellationToken));
+        await StopAllAsync(static (feature, token) => feature.DrainAsync(token), cancellationToken);
         await tasksEnded;
     }
 
@@ -93,17 +95,18 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
 
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        await CallAllAsync(feature => feature.StopAsync(cancellationToken));
+        await StopAllAsync(static (feature, token) => feature.StopAsync(token), cancellationToken);
 
         // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
         await _node.StopAsync(CancellationToken.None);
+        Interlocked.Exchange(ref _stopFailure, null)?.Throw();
     }
 
     // A host is not stopped if its start has failed, or if the program only took a lock.
     public async ValueTask DisposeAsync()
     {
         BeginStop();
-        await CallAllAsync(static feature => feature.StopAsync(new CancellationToken(canceled: true)));
+        await StopAllAsync(static (feature, token) => feature.StopAsync(token), new CancellationToken(canceled: true));
     }
 
     // All features begin at once, so the order of their registration does not matter.
@@ -115,12 +118,61 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
         }
     }
 
+    // A failing feature must not keep the other features or the node from stopping.
+    private async Task StopAllAsync(Func<HostFeature, CancellationToken, Task> stop, CancellationToken cancellationToken)
+    {
+        Task[] tasks = Array.ConvertAll(_features, BeginAsync);
+        for (int i = 0; i < tasks.Length; i++)
+        {
+            try
+            {
+                await tasks[i];
+            }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            {
+                // The feature honored its token.
+            }
+            catch (Exception e)
+            {
+                OnStopFailed(_features[i], e);
+            }
+        }
+
+        Task BeginAsync(HostFeature feature)
+        {
+            try
+            {
+                return stop(feature, cancellationToken);
+            }
+            catch (Exception e)
+            {
+                return Task.FromException(e);
+            }
+        }
+    }
+
+    private void OnStopFailed(HostFeature feature, Exception error)
+    {
+        Interlocked.CompareExchange(ref _stopFailure, ExceptionDispatchInfo.Capture(error), null);
+        HostingLog.HostFeatureFailed(_node.Context.Logger, feature.GetType().Name, "shutdown", error);
+    }
+
     private void BeginStop()
     {
         if (Interlocked.Exchange(ref _hasBegunStop, 1) == 0)
         {
             _node.Context.Mailbox.Post(_node.Life.BeginHandover);
-            Array.ForEach(_features, static feature => feature.BeginStop());
+            foreach (HostFeature feature in _features)
+            {
+                try
+                {
+                    feature.BeginStop();
+                }
+                catch (Exception e)
+                {
+                    OnStopFailed(feature, e);
+                }
+            }
         }
     }
 

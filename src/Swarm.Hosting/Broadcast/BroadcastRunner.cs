@@ -72,20 +72,18 @@ internal sealed class BroadcastRunner : HostFeature
 
     public bool IsEnding => _isEnding;
 
-    public override IEnumerable<FeatureProblem> Problems
+    public override IEnumerable<string> Problems
     {
         get
         {
             if (_problem is { Length: > 0 } problem)
             {
-                yield return new FeatureProblem(problem);
+                yield return problem;
             }
 
             if (Subscriptions.BlockedTopic is { } topic)
             {
-                yield return new FeatureProblem(
-                    $"a subscriber of the topic '{topic}' has not returned for 30 seconds. Let it enqueue a job for long work"
-                );
+                yield return $"a subscriber of the topic '{topic}' has not returned for 30 seconds. Let it enqueue a job for long work";
             }
         }
     }

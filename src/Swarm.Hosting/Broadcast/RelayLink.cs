@@ -86,7 +86,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     public void Close() => _call?.End.Cancel();
 
     private static bool IsCallError(Exception error) =>
-        ManagerRouter.IsCallError(error) || error is InvalidOperationException or IOException;
+        ManagerCalls.IsCallError(error) || error is InvalidOperationException or IOException;
 
     private async Task RunAsync(Call call)
     {
@@ -99,7 +99,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         }
         catch (Exception e) when (IsCallError(e))
         {
-            SwarmException error = ManagerRouter.ToError(e);
+            SwarmException error = ManagerCalls.ToError(e);
             Problem = call.End.IsCancellationRequested ? "the manager does not respond" : error.Message;
             IsUnsupported = error.Code == SwarmErrorCode.Unimplemented;
             if (error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)

@@ -2,62 +2,55 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
 
 /// <summary>Jobs, keys, leader-only work and locks: starts and stops the <see cref="ClaimRunner"/> with the host.</summary>
-internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : HostFeature
+internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runner) : HostFeature
 {
+    private const string StateName = "jobs-stopped";
+
     private volatile IReadOnlyList<string>? _stoppedProcesses;
 
-    public override IEnumerable<FeatureProblem> Problems => OwnProblems.Concat(runner.Quarantines.Select(FeatureProblem.Notice));
-
     // A cluster that has stopped for another one gives no leases, and the node says why.
-    private IEnumerable<FeatureProblem> OwnProblems =>
-        runner.Problem is { Length: > 0 } problem && node.Context.State.OtherCluster is not { Wins: true } ? [new(problem)] : [];
+    public override IEnumerable<string> Problems => runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded ? [problem] : [];
 
-    private INodeIdentityStore Identity => node.Context.Dependencies.Identity;
+    public override IEnumerable<string> Notices => runner.Quarantines;
 
     public static ClaimRunner CreateRunner(IServiceProvider services)
     {
         ClaimWork[] work = [.. services.GetServices<ClaimWork>().Where(static w => w.IsOffered)];
-        SwarmNode node = services.GetRequiredService<SwarmNode>();
-        SwarmNodeOptions options = node.Context.Configured;
+        HostFeatureContext context = services.GetRequiredService<HostFeatureContext>();
+        SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
         return new ClaimRunner(
             work,
-            new ClaimConnection(failures => node.Life.Router.Connect(failures, isVital: true), node.Life.Router.IsOutdated)
-            {
-                ConnectToAlternatives = node.Life.Router.ConnectToAlternatives,
-            },
+            new ClaimConnection(context.Connect, context.IsOutdated) { ConnectToAlternatives = context.ConnectToAlternatives },
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
             new LeaseTimes(options.Leases.Duration) { LongDuration = options.Leases.LongJobDuration },
-            services.GetRequiredService<DeferredLoggerFactory>().CreateLogger<SwarmNode>(),
-            StopTimes.Of(services)
+            context.Loggers.CreateLogger<SwarmNode>(),
+            new WorkDeadlines(context.ShutdownTimeout, context.DrainTimeout)
         )
         {
             MinFencingToken = options.Recovery.MinFencingToken,
             WaitsForRestore = options.Recovery.WaitsForRestore,
-            Load = node.Life.Load,
+            Host = context,
             HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
-            StartNode = () => services.GetRequiredService<SwarmNodeHostedService>().StartNodeOnce(),
+            StartNode = context.EnsureNodeStartedAsync,
             StartTimeout = options.StartTimeout,
-            IsClusterFragile = () =>
-                node.Context.IsEphemeral
-                && node.Status is { ExpectedManagers: > 1 } status
-                && status.Managers.Count - status.MissingManagers.Count < status.ExpectedManagers,
-            IsAlone = leaseId => node.Manager?.FindFeature<ClaimFeature>()?.IsLeaseOfOnlyNode(leaseId) == true,
+            IsClusterFragile = () => context.IsClusterFragile,
+            IsAlone = leaseId => context.FindManagerFeature<ClaimFeature>()?.IsLeaseOfOnlyNode(leaseId) == true,
             FindWebEndpoint = new OwnWebServer(services, options.Addresses.HttpPort).Find,
         };
     }
 
     public override Task OnNodeStartedAsync(CancellationToken cancellationToken)
     {
-        _stoppedProcesses = [.. Identity.LoadStoppedProcesses().TakeLast(ClaimLimits.MaxStoppedProcesses)];
+        _stoppedProcesses = [.. host.LoadState(StateName).TakeLast(ClaimLimits.MaxStoppedProcesses)];
         runner.Start(_stoppedProcesses);
         return Task.CompletedTask;
     }
@@ -82,11 +75,11 @@ internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : Hos
     {
         try
         {
-            Identity.SaveStoppedProcesses(processes);
+            host.SaveState(StateName, processes);
         }
         catch (SwarmException e)
         {
-            HostingLog.StopNotSaved(node.Context.Logger, e.Message);
+            ClaimLog.StopNotSaved(runner.Logger, e.Message);
         }
     }
 }

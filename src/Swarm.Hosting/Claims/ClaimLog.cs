@@ -138,6 +138,9 @@ internal static partial class ClaimLog
     )]
     public static partial void GraceShortened(ILogger logger, string queue, string time);
 
+    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
+    public static partial void StopNotSaved(ILogger logger, string reason);
+
     [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);
 }

@@ -148,14 +148,14 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
                 failures = 0;
                 await LingerAsync(batch.Commands.Count);
             }
-            catch (Exception e) when (ManagerRouter.IsCallError(e))
+            catch (Exception e) when (ManagerCalls.IsCallError(e))
             {
                 // After a pause of the process, the first failure says nothing about the leader.
                 if (++failures > 1)
                 {
-                    FailOldCommands(ManagerRouter.ToError(e));
+                    FailOldCommands(ManagerCalls.ToError(e));
                 }
-                await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerRouter.GetRetryDelay(failures), mailbox.Time);
+                await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerCalls.GetRetryDelay(failures), mailbox.Time);
             }
         }
 
@@ -267,7 +267,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             await WriteAsync(route, new ClaimCommands());
         }
-        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
             // The delay also ends by itself.
         }
@@ -282,17 +282,17 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     private void FailOldCommands(SwarmException cause)
     {
-        if (mailbox.Time.GetElapsedTime(_lastResponse) < ManagerRouter.MaxOutage)
+        if (mailbox.Time.GetElapsedTime(_lastResponse) < ManagerCalls.MaxOutage)
         {
             return;
         }
 
         IEnumerable<Pending> expired = _waiting.Where(pending =>
-            !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
+            !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerCalls.MaxOutage
         );
         foreach (Pending old in expired)
         {
-            old.Response?.TrySetException(ManagerRouter.CreateOutageError(cause, UnknownOutcome));
+            old.Response?.TrySetException(ManagerCalls.CreateOutageError(cause, UnknownOutcome));
         }
     }
 

@@ -46,7 +46,7 @@ internal static class ClaimRegistration
         if (earlier.Count == 0)
         {
             builder.Services.TryAddSingleton(ClaimHostFeature.CreateRunner);
-            builder.AddFeature(static services => ActivatorUtilities.CreateInstance<ClaimHostFeature>(services));
+            builder.AddHostFeature<ClaimHostFeature>();
         }
 
         return added.Id;

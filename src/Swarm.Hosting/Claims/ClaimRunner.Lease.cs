@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -14,6 +15,11 @@ internal sealed partial class ClaimRunner
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
 
+    // A pause explains only one lost lease, and only for a short time.
+    private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
+    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[ClaimLimits.RenewalPaddingBytes]);
+
+    private long? _blamedPause;
     private long _streamMessages;
     private CancellationTokenSource _leaseLost = new();
     private LeaseDeadline _deadline;
@@ -34,7 +40,7 @@ internal sealed partial class ClaimRunner
 
     // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
     private bool MustGiveUpLease =>
-        Load?.Current.Last.PoolDelay >= (_phase == Phase.Running ? LoadMachine.MaxStandstill : LoadMachine.MaxStandstillAtStop)
+        Host?.Load.ThreadPoolDelay >= (_phase == Phase.Running ? LeaseTimes.MaxStandstill : LeaseTimes.MaxStandstillAtStop)
         && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping
         && !IsAlone(_lease.LeaseId);
 
@@ -69,7 +75,7 @@ internal sealed partial class ClaimRunner
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
     {
-        (bool hasEnded, T? result) = await ManagerRouter.RetryAsync<(bool, T?)>(
+        (bool hasEnded, T? result) = await ManagerCalls.RetryAsync<(bool, T?)>(
             async () => _phase == Phase.Ended ? (true, default) : (false, await call(GetRoute())),
             Mailbox.Time,
             cancellationToken
@@ -121,7 +127,7 @@ internal sealed partial class ClaimRunner
     {
         if (MustGiveUpLease)
         {
-            return $"this host gave it up: {Load!.Current.Problem}";
+            return $"this host gave it up: {Host!.Load.Problem}";
         }
 
         if (_stalls.IsBackingOff)
@@ -129,9 +135,14 @@ internal sealed partial class ClaimRunner
             return _problem;
         }
 
-        if (Load?.TakePause() is { Length: > 0 } pause)
+        if (
+            Host?.RefreshLoad() is { LastPauseTimestamp: { } resumed } sample
+            && resumed != _blamedPause
+            && Mailbox.Time.GetElapsedTime(resumed) < PauseMemory
+        )
         {
-            return pause;
+            _blamedPause = resumed;
+            return sample.LastPauseReason;
         }
 
         if (!_deadline.HasRunOut && !_deadline.IsValid)
@@ -140,7 +151,7 @@ internal sealed partial class ClaimRunner
         }
 
         // The other causes do not delay renewals.
-        return Load?.Current is { Cause: Overload.Cpu or Overload.Memory } load ? $"{_problem}. Also, {load.Problem}" : _problem;
+        return Host?.Load is { Cause: Overload.Cpu or Overload.Memory } load ? $"{_problem}. Also, {load.Problem}" : _problem;
     }
 
     private void OnLeaseLost()
@@ -168,7 +179,7 @@ internal sealed partial class ClaimRunner
             IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
-            Overload = Load?.Current.Cause ?? Overload.None,
+            Overload = Host?.Load.Cause ?? Overload.None,
         };
         _hasSaidStarting = request.IsStarting;
 
@@ -209,7 +220,7 @@ internal sealed partial class ClaimRunner
             // manager may have reconnected.
             if (routes[0] != _connection.Route || _stream is not { IsCancellationRequested: false })
             {
-                request.Padding = FailoverBudget.Padding;
+                request.Padding = Padding;
             }
 
             bool isAnswered = false;
@@ -223,9 +234,9 @@ internal sealed partial class ClaimRunner
                 return;
             }
         }
-        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
-            OnRenewalFailed(ManagerRouter.ToError(e));
+            OnRenewalFailed(ManagerCalls.ToError(e));
         }
 
         _lease.OnFailure(renewal, _clock.Now);
@@ -246,9 +257,9 @@ internal sealed partial class ClaimRunner
             OnTimer();
             return true;
         }
-        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
-            OnRenewalFailed(ManagerRouter.ToError(e));
+            OnRenewalFailed(ManagerCalls.ToError(e));
             _connection.OnFailure(route);
             return false;
         }
@@ -343,7 +354,7 @@ internal sealed partial class ClaimRunner
         if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
         {
             return $"{Describe(overdue)} "
-                + (Load is { Current.IsWell: false } ? "has not ended after its stop request" : "ignores its stop request");
+                + (Host is { Load.Cause: not Overload.None } ? "has not ended after its stop request" : "ignores its stop request");
         }
 
         if (_runs.SlowStarts.Count > 0)
@@ -425,7 +436,7 @@ internal sealed partial class ClaimRunner
                 Step();
             }
         }
-        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
             // The next renewal opens a new stream, or reports the problem.
         }

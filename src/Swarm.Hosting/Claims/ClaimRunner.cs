@@ -26,7 +26,7 @@ internal sealed partial class ClaimRunner
     private readonly ClaimConnection _connection;
     private readonly IMailboxFactory _mailboxes;
     private readonly LeaseTimes _times;
-    private readonly StopTimes _stopTimes;
+    private readonly WorkDeadlines _stopTimes;
     private readonly LeaseClock _clock;
     private readonly LeaseMachine _lease;
     private readonly StallMachine _stalls;
@@ -57,7 +57,7 @@ internal sealed partial class ClaimRunner
         string hostId,
         LeaseTimes times,
         ILogger logger,
-        StopTimes? stopTimes = null
+        WorkDeadlines? stopTimes = null
     )
     {
         _work = work;
@@ -70,7 +70,7 @@ internal sealed partial class ClaimRunner
         _lease = new LeaseMachine(hostId, times);
         _stalls = new StallMachine(times);
         (_deadline, _longDeadline) = CreateDeadlines();
-        _stopTimes = stopTimes ?? StopTimes.Unlimited;
+        _stopTimes = stopTimes ?? WorkDeadlines.Unlimited;
         _runs = new ClaimRunsMachine(work, times, _stopTimes);
         Problems = new WorkProblemLog(logger);
         _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
@@ -107,8 +107,8 @@ internal sealed partial class ClaimRunner
 
     public long MinFencingToken { get; init; }
 
-    /// <summary>Gets the measurements of this host. Null: it is always well.</summary>
-    public LoadMonitor? Load { get; init; }
+    /// <summary>Gets the source of load samples. Without one, the host never counts as overloaded.</summary>
+    public HostFeatureContext? Host { get; init; }
 
     /// <summary>Gets the clock for the code of the application. Its timers must not run that code on a vital thread. Thread-safe.</summary>
     public TimeProvider ApplicationTime => _mailboxes.Time;
@@ -486,7 +486,7 @@ internal sealed partial class ClaimRunner
         }
 
         // Work that waits for a thread cannot end, although it obeys its token.
-        return Load?.Current is { Cause: not (Overload.None or Overload.Disk) } load
+        return Host?.Load is { Cause: not (Overload.None or Overload.Disk) } load
             ? $"The host is overloaded: {load.Problem}"
             : "It ignores its stop request. Pass the cancellation token to all calls, and dispose each lock";
     }

@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 /// Not thread-safe.
 /// </summary>
 /// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
-internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times, StopTimes stopTimes)
+internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times, WorkDeadlines stopTimes)
 {
     /// <summary>After this time, a key that is starting no longer delays other keys.</summary>
     public static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(30);
@@ -59,7 +59,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     /// <summary>Gets whether a stopping host can still wait for a leader to take its reports.</summary>
     public bool HasTimeToReport(DateTimeOffset now) =>
-        now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + StopTimes.DefaultTimeout);
+        now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + WorkDeadlines.DefaultTimeout);
 
     /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
     public bool IsDrained(DateTimeOffset now) =>

@@ -51,7 +51,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
             return "the host is starting";
         }
 
-        return node.Features.Select(static feature => feature.FindStartProblem()).FirstOrDefault(static problem => problem is not null);
+        return node.FindFeatureStartProblem();
     }
 
     private async Task<string> FindClusterProblemAsync(CancellationToken cancellationToken)

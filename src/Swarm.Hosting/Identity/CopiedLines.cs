@@ -47,6 +47,19 @@ internal sealed class CopiedLines(string directory, string copies, ILogger logge
         }
     }
 
+    /// <summary>Lists the files whose names start with a prefix, even if only their copy remains.</summary>
+    /// <exception cref="SwarmException">FailedPrecondition: the disk reports an error.</exception>
+    public string[] FindNames(string prefix)
+    {
+        List<string> files = [];
+        foreach (string folder in new[] { copies, directory }.Where(Directory.Exists))
+        {
+            Guard(folder, () => files.AddRange(Directory.EnumerateFiles(folder, prefix + "*")));
+        }
+
+        return [.. files.Select(static file => Path.GetFileName(file)).Distinct()];
+    }
+
     private static string Checksum(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
     private static string ReadText(string file)

@@ -72,13 +72,12 @@ public interface INodeIdentityStore
     /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
     void SaveAddresses(UsedAddresses? addresses) { }
 
-    /// <summary>Loads the ids of the last processes that have begun a normal stop. The jobs that they ran have not ended them.</summary>
-    /// <returns>The ids. Empty if none was saved, or if this store does not support them.</returns>
-    IReadOnlyList<string> LoadStoppedProcesses() => [];
+    /// <summary>Loads a host feature's state. Any thread can call it, while other methods run.</summary>
+    /// <returns>The lines. Empty if none were saved, or if this store does not support them.</returns>
+    IReadOnlyList<string> LoadFeatureState(string name) => [];
 
-    /// <summary>Saves the ids of the last processes that have begun a normal stop. Any thread can call it, while other methods run.</summary>
-    /// <param name="ids">A few texts of letters and digits.</param>
-    void SaveStoppedProcesses(IReadOnlyList<string> ids) { }
+    /// <summary>Saves a host feature's state under a validated name. Any thread can call it, while other methods run.</summary>
+    void SaveFeatureState(string name, IReadOnlyList<string> lines) { }
 
     /// <summary>Deletes all stored data after the node has left its cluster.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The data cannot be deleted.</exception>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Immutable;
 using System.ComponentModel;
 using Swarm.Rpc;
 
@@ -16,7 +17,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 
     private UsedAddresses? _addresses;
     private int _port;
-    private IReadOnlyList<string> _stoppedProcesses = [];
+    private ImmutableDictionary<string, string[]> _features = ImmutableDictionary<string, string[]>.Empty;
 
     /// <inheritdoc/>
     public NodeCredentials? Load(JoinToken? expected) => _credentials;
@@ -52,10 +53,10 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     public void SaveAddresses(UsedAddresses? addresses) => _addresses = addresses;
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> LoadStoppedProcesses() => _stoppedProcesses;
+    public IReadOnlyList<string> LoadFeatureState(string name) => _features.TryGetValue(name, out string[]? lines) ? lines : [];
 
     /// <inheritdoc/>
-    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => _stoppedProcesses = [.. ids];
+    public void SaveFeatureState(string name, IReadOnlyList<string> lines) => _features = _features.SetItem(name, [.. lines]);
 
     /// <inheritdoc/>
     public void Clear()
@@ -66,6 +67,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 
         _addresses = null;
         _port = 0;
+        _features = _features.Clear();
     }
 
     /// <summary>Creates a copy, like a backup of the state directory.</summary>

@@ -15,10 +15,10 @@ namespace Swarm.Hosting.Internal;
 /// <summary>
 /// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
 /// selected its port itself), <c>addresses</c> (if the node entered its cluster with other addresses than those in its options),
-/// <c>stopped</c> (the last processes with jobs that have stopped normally),
+/// <c>feature-*</c> (the state of host features),
 /// <c>tasks.db</c> (the data of the agent), <c>gateway</c> (the last routes and certificates of a gateway) and the data of executors. This
 /// object locks the directory, so only one node can use it at a time. Not thread-safe.
-/// <para>No other node has the certificates and the four files after them. So <c>copy/</c> has them again, and replaces damaged ones.</para>
+/// <para>No other node has the certificates and the small files after them, so corrupt ones are restored from <c>copy/</c>.</para>
 /// </summary>
 /// <remarks>
 /// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
@@ -33,6 +33,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
     // A DNS name can list far more peers than a cluster has managers.
     private const int MaxAddresses = 4096;
+    private const string FeaturePrefix = "feature-";
     private const string LockName = "lock";
     private const string ServiceDirectory = "/var/lib/swarmd";
     private const string InUseReason = "state-directory-in-use";
@@ -150,16 +151,16 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> LoadStoppedProcesses() => _lines.Read("stopped");
+    public IReadOnlyList<string> LoadFeatureState(string name) => _lines.Read(FeaturePrefix + name);
 
     /// <inheritdoc/>
-    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => _lines.Write("stopped", ids);
+    public void SaveFeatureState(string name, IReadOnlyList<string> lines) => _lines.Write(FeaturePrefix + name, lines);
 
     /// <inheritdoc/>
     public void Clear()
     {
         _certificates.Clear();
-        foreach (string name in (string[])["managers", "port", "addresses", "stopped", "gateway"])
+        foreach (string name in (string[])["managers", "port", "addresses", "gateway", .. _lines.FindNames(FeaturePrefix)])
         {
             _lines.Delete(name);
         }

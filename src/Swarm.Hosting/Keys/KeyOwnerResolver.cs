@@ -11,7 +11,7 @@ internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<SwarmNodeOpt
 {
     public TimeProvider Time => runner.ApplicationTime;
 
-    public TimeSpan FailoverTime => options.Value.Leases.Duration + ManagerRouter.MaxOutage;
+    public TimeSpan FailoverTime => options.Value.Leases.Duration + ManagerCalls.MaxOutage;
 
     public async ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken)
     {

@@ -36,10 +36,9 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
         where TContext : class
     {
         await using AsyncServiceScope scope = services.CreateAsyncScope();
-        scope.ServiceProvider.GetRequiredService<ScopeValue<TContext>>().Value = context;
         try
         {
-            await HostedWork.RunAsync<T>(scope.ServiceProvider, OnStarted, run.Cancellation.Token);
+            await HostedWork.RunAsync<T, TContext>(scope.ServiceProvider, context, OnStarted, run.Cancellation.Token);
         }
         finally
         {

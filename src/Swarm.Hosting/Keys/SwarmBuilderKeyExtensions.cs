@@ -31,7 +31,7 @@ public static class SwarmBuilderKeyExtensions
     {
         string id = builder.AddClaims(WorkKind.Keyed, name, typeof(T));
         WorkOptions.Add(builder.Services, name, configure);
-        ScopeValue<KeyContext>.AddTo(builder.Services, nameof(AddKeyedWork));
+        HostedWork.AddContext<KeyContext>(builder.Services, nameof(AddKeyedWork));
         builder.Services.TryAddSingleton<IKeyOwnerResolver, KeyOwnerResolver>();
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, KeyOwnerCheck>());
         builder.Services.TryAddSingleton<IKeySet<T>>(s => new KeySet<T>(

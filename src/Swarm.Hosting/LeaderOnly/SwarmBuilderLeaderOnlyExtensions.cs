@@ -44,7 +44,7 @@ public static class SwarmBuilderLeaderOnlyExtensions
         name ??= typeof(T).ToString();
         string id = builder.AddClaims(WorkKind.LeaderOnly, name, type: null);
         var options = new KeyedWorkOptions { RestartDelay = SwarmDefaults.RestartDelay, MaxRestartDelay = SwarmDefaults.RestartDelay };
-        ScopeValue<LeaderContext>.AddTo(builder.Services, nameof(AddLeaderOnly));
+        HostedWork.AddContext<LeaderContext>(builder.Services, nameof(AddLeaderOnly));
         builder.Services.AddSingleton<ClaimWork>(services =>
         {
             ClaimRegistration.RequireNoHostedService<T>(builder.Services, nameof(AddLeaderOnly));

@@ -11,12 +11,6 @@ internal sealed class LoadMachine
     /// <summary>The delay of the thread pool or of a write from which a host is not well.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time after which a host whose thread pool stands still gives its work away.</summary>
-    public static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
-
-    /// <summary>The same time for a host that must stop.</summary>
-    public static readonly TimeSpan MaxStandstillAtStop = TimeSpan.FromSeconds(5);
-
     // Each change is a line in the log, or a write. So a host is well again, or has another cause, only after some equal samples.
     private const int StableSamples = 5;
     private const double MaxGcShare = 0.5;
@@ -105,14 +99,3 @@ internal sealed class LoadMachine
 /// <param name="PoolDelay">How long the last probe has waited for the thread pool, or still waits.</param>
 /// <param name="WriteAge">How long the oldest unfinished write to the log has waited.</param>
 internal readonly record struct LoadSample(TimeSpan Interval, ProcessUsage Used, TimeSpan PoolDelay, TimeSpan WriteAge);
-
-/// <summary>What a host knows about its own load. Immutable.</summary>
-/// <param name="Cause">Why it is not well.</param>
-/// <param name="Problem">The cause, and what to do. Empty if the host is well.</param>
-/// <param name="Last">The last measurement.</param>
-internal sealed record HostLoad(Overload Cause, string Problem, LoadSample Last)
-{
-    public static HostLoad Well { get; } = new(Overload.None, "", default);
-
-    public bool IsWell => Cause == Overload.None;
-}

@@ -14,9 +14,6 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    // A pause explains a lost lease only for a short time.
-    private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
-
     private readonly Lock _gate = new();
     private readonly LoadMachine _machine = new();
     private volatile HostLoad _current = HostLoad.Well;
@@ -25,7 +22,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     private long _sampled;
     private ProcessUsage _usage;
     private Probe? _probe;
-    private (string Text, long End)? _pause;
+    private string _pauseReason = "";
     private Standstill _standstill;
 
     public HostLoad Current => _current;
@@ -52,35 +49,17 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
 
     public void Stop() => Interlocked.Exchange(ref _timer, null)?.Dispose();
 
-    /// <summary>Describes a pause of the process that has just ended, but only once. Empty if there was none.</summary>
-    public string TakePause()
+    /// <summary>Takes an overdue sample, because a caller can run before the timer after a pause.</summary>
+    public HostLoad Refresh()
     {
         lock (_gate)
         {
-            CatchUp();
+            if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
+            {
+                Sample();
+            }
 
-            string text = _pause is { } pause && Time.GetElapsedTime(pause.End) < PauseMemory ? pause.Text : "";
-            _pause = null;
-            return text;
-        }
-    }
-
-    /// <summary>Gets the time in which the application could not run, since the start of the node.</summary>
-    public Standstill ReadStandstill()
-    {
-        lock (_gate)
-        {
-            CatchUp();
-            return _standstill;
-        }
-    }
-
-    // After a pause, a caller can run before the timer.
-    private void CatchUp()
-    {
-        if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
-        {
-            Sample();
+            return _current;
         }
     }
 
@@ -109,7 +88,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
             _usage = total;
             if (pause > TimeSpan.Zero)
             {
-                _pause = (LoadMachine.DescribePause(pause - (Interval / 2), used), now);
+                _pauseReason = LoadMachine.DescribePause(pause - (Interval / 2), used);
                 _standstill = _standstill with { Paused = _standstill.Paused + pause, LastPause = now };
             }
             else if (poolDelay >= LoadMachine.MaxDelay)
@@ -118,7 +97,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
             }
 
             _machine.Add(new LoadSample(interval, used, poolDelay, pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
-            Publish(_machine.Current);
+            Publish(_machine.Current with { Standstill = _standstill, LastPauseReason = _pauseReason });
         }
     }
 

@@ -315,8 +315,8 @@ internal static partial class HostingLog
     )]
     public static partial void DirectoryInUse(ILogger logger, string directory, string timeout);
 
-    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
-    public static partial void StopNotSaved(ILogger logger, string reason);
+    [LoggerMessage(EventId = 30, Level = LogLevel.Error, Message = "host feature {Feature} failed during {Operation}")]
+    public static partial void HostFeatureFailed(ILogger logger, string feature, string operation, Exception error);
 
     [LoggerMessage(
         EventId = 65,

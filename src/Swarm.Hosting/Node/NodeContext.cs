@@ -25,6 +25,7 @@ internal sealed class NodeContext
         _options = Configured;
         _state = new NodeLifeState { Addresses = UsedAddresses.Of(options), StopsTasks = options.Tasks.StopOnShutdown };
         Dependencies = dependencies;
+        VitalFeatureMethods = dependencies.Manager.ListVitalMethods();
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
         Mailbox = dependencies.Mailboxes.Create("node");
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
@@ -81,6 +82,9 @@ internal sealed class NodeContext
 
     public SwarmNodeDependencies Dependencies { get; }
 
+    /// <summary>Gets the feature methods that this node calls and serves over links. Thread-safe.</summary>
+    public IReadOnlyList<string> VitalFeatureMethods { get; }
+
     public ILogger Logger { get; }
 
     public Mailbox Mailbox { get; }
@@ -136,9 +140,9 @@ internal sealed class NodeContext
     /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
 
-    /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. Thread-safe.</summary>
+    /// <summary>Creates a connector whose calls for Raft, sessions and features need no thread pool. Thread-safe.</summary>
     public IRpcConnector CreateVitalConnector() =>
-        Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes);
+        Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes, VitalFeatureMethods);
 
     /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>

@@ -81,8 +81,8 @@ public sealed class SwarmNodeDependencies
         init => field = DeferredLoggerFactory.Wrap(value);
     } = NullLoggerFactory.Instance;
 
-    /// <summary>Gets whether the host has claims. Only then does its session get a link.</summary>
-    internal bool HasClaims { get; init; }
+    /// <summary>Gets whether the agent's session uses a link. Links are limited, so only nodes that call AddHostFeature use one.</summary>
+    internal bool HasVitalSession { get; init; }
 
     /// <summary>Gets how long a peer waits at its stop for another node to take its vote. Platforms usually kill a host after 30 s.</summary>
     internal TimeSpan HandoverTimeout { get; init; } = DefaultHandoverTimeout;

@@ -4,5 +4,5 @@ namespace Swarm.Hosting;
 /// <summary>Shows a mistake in a controller of the application when the host starts. The leader creates it much later.</summary>
 internal sealed class ControllerCheck(IServiceProvider services) : HostFeature
 {
-    public override void Validate() => ManagerExtensions.CheckControllers(services);
+    internal override void Validate() => ManagerExtensions.CheckControllers(services);
 }

@@ -134,6 +134,21 @@ public static class SwarmBuilderExtensions
         return EnsureExecutor(builder);
     }
 
+    /// <summary>Adds a feature that starts and stops with this node, whatever its role. Adding a type again has no effect.</summary>
+    /// <typeparam name="T">Registered as a singleton. It can inject <see cref="HostFeatureContext"/> and other singletons.</typeparam>
+    [Experimental("SWARM001")]
+    public static ISwarmBuilder AddHostFeature<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder
+    )
+        where T : HostFeature
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.TryAddSingleton(static services => new HostFeatureContext(services));
+        builder.Services.TryAddSingleton<T>();
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, T>(static s => s.GetRequiredService<T>()));
+        return EnsureExecutor(builder);
+    }
+
     /// <summary>
     /// Adds a placement plugin, which takes part in the selection of nodes for tasks. It is created once, together with the node. Add it on
     /// all nodes that can become managers. If the managers have different plugins, the leader logs it.

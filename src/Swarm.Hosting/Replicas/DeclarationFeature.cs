@@ -7,12 +7,11 @@ namespace Swarm.Hosting;
 /// <summary>Writes the services that the application has declared, each time its node becomes a manager.</summary>
 internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declarer, IHostApplicationLifetime lifetime) : HostFeature
 {
-    public override IEnumerable<FeatureProblem> Problems =>
-        OwnProblems.Concat(declarer.FindHeldReplicas(node).Select(FeatureProblem.Notice));
+    public override IEnumerable<string> Problems => declarer.Problem is { Length: > 0 } problem ? [problem] : [];
 
-    private IEnumerable<FeatureProblem> OwnProblems => declarer.Problem is { Length: > 0 } problem ? [new(problem)] : [];
+    public override IEnumerable<string> Notices => declarer.FindHeldReplicas(node);
 
-    public override void Validate() => declarer.Validate();
+    internal override void Validate() => declarer.Validate();
 
     public override async Task OnNodeStartedAsync(CancellationToken cancellationToken)
     {
@@ -42,7 +41,7 @@ internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declare
         }
     }
 
-    public override void OnPromoted()
+    internal override void OnPromoted()
     {
         RunUntilStop(declarer.DeclareInBackgroundAsync);
         RunUntilStop(declarer.FollowRollbacksAsync);

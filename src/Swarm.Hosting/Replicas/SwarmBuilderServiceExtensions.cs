@@ -61,7 +61,7 @@ public static class SwarmBuilderServiceExtensions
         ServiceBuilder service = ServiceBuilder.Replicated(name, replicas).Work(name);
         configure?.Invoke(service);
         ServiceSpec spec = Build(service, name);
-        ScopeValue<InProcessTaskContext>.AddTo(builder.Services, nameof(AddReplicated));
+        HostedWork.AddContext<InProcessTaskContext>(builder.Services, nameof(AddReplicated));
         return builder.UseInProcessExecutor(executor => executor.Register(name, RunReplicaAsync<T>)).DeclareService(spec, version);
     }
 
@@ -187,10 +187,9 @@ public static class SwarmBuilderServiceExtensions
     )
         where T : class, IHostedService
     {
-        context.Services.GetRequiredService<ScopeValue<InProcessTaskContext>>().Value = context;
         try
         {
-            await HostedWork.RunAsync<T>(context.Services, onStarted: null, stop);
+            await HostedWork.RunAsync<T, InProcessTaskContext>(context.Services, context, onStarted: null, stop);
         }
         catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
         {

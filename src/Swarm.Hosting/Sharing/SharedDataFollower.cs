@@ -14,7 +14,7 @@ internal abstract class SharedDataFollower : HostFeature
 #pragma warning restore CA1001
 {
     /// <summary>How long the application waits for the cluster. This is enough for an election.</summary>
-    protected static readonly TimeSpan Patience = ManagerRouter.MaxOutage;
+    protected static readonly TimeSpan Patience = ManagerCalls.MaxOutage;
 
     // A manager responds to a long poll within 12 seconds.
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(15);
@@ -53,21 +53,9 @@ internal abstract class SharedDataFollower : HostFeature
     /// <summary>Gets a task that completes when the application has its first data.</summary>
     public Task Loaded => _loaded.Task;
 
-    public override IEnumerable<FeatureProblem> Problems
-    {
-        get
-        {
-            if (!Loaded.IsCompleted)
-            {
-                yield return new FeatureProblem($"this host has not loaded {Subject} yet", IsFailure: true);
-            }
+    public override IEnumerable<string> Problems => _problem is { Length: > 0 } problem ? [problem] : [];
 
-            if (_problem is { Length: > 0 } problem)
-            {
-                yield return new FeatureProblem(problem);
-            }
-        }
-    }
+    internal override IEnumerable<string> Failures => Loaded.IsCompleted ? [] : [$"this host has not loaded {Subject} yet"];
 
     /// <summary>Gets whether a tool only inspects the application. No data ever arrive then.</summary>
     public bool IsInspected { get; }
@@ -78,7 +66,7 @@ internal abstract class SharedDataFollower : HostFeature
 
     protected TimeProvider Time => _mailbox.Time;
 
-    public override Task StartAsync(CancellationToken cancellationToken)
+    internal override Task StartAsync(CancellationToken cancellationToken)
     {
         _following = _mailbox.RunAsync(FollowAsync);
         _mailbox.Observe(_following);
@@ -87,7 +75,7 @@ internal abstract class SharedDataFollower : HostFeature
         return _node.Status.Phase == SwarmNodePhase.Running ? StartedAsync(cancellationToken) : Task.CompletedTask;
     }
 
-    public override Task StartedAsync(CancellationToken cancellationToken) => _startWait ??= WaitForAsync(Loaded, cancellationToken);
+    internal override Task StartedAsync(CancellationToken cancellationToken) => _startWait ??= WaitForAsync(Loaded, cancellationToken);
 
     public override Task StopAsync(CancellationToken cancellationToken)
     {

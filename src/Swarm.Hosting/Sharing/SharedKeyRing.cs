@@ -38,7 +38,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     /// <summary>Gets the state directory, if it is deleted with its container.</summary>
     public string? TemporaryDirectory { get; init; }
 
-    public override Task StartAsync(CancellationToken cancellationToken)
+    internal override Task StartAsync(CancellationToken cancellationToken)
     {
         if (TemporaryDirectory is not null)
         {

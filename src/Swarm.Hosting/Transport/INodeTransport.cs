@@ -21,10 +21,12 @@ public interface INodeTransport : IRpcTransport
     /// <exception cref="Swarm.Core.SwarmException">An address or socket is in use or not valid. The message names it.</exception>
     Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken);
 
-    /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. By default, an ordinary connector.</summary>
+    /// <summary>Creates a connector whose vital calls need no thread pool. By default, an ordinary connector.</summary>
     /// <param name="trust">The servers to trust, and the credentials of this node.</param>
     /// <param name="mailboxes">Creates the vital mailboxes in which the connections run.</param>
-    IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) => CreateConnector(trust);
+    /// <param name="featureMethods">The full names of the features' vital methods.</param>
+    IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
+        CreateConnector(trust);
 
     /// <summary>Selects a free port for a server. Called if <see cref="NodeAddressOptions.Listen"/> has port 0.</summary>
     /// <param name="address">The address on which the server will listen.</param>

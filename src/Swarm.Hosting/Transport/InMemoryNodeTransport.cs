@@ -35,6 +35,7 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
                 var listen = new InMemoryListenOptions
                 {
                     Roles = options.Roles,
+                    VitalFeatureMethods = options.VitalFeatureMethods,
                     IsBlacklisted = options.IsBlacklisted,
                     IsWorker = options.IsWorker,
                     HasNewerCertificate = options.HasNewerCertificate,

@@ -19,8 +19,8 @@ internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILog
     public IRpcConnector CreateConnector(RpcTrust trust) => _grpc.CreateConnector(trust);
 
     /// <inheritdoc/>
-    public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) =>
-        new LinkConnector(trust, client ?? new RpcClientOptions(), mailboxes);
+    public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
+        new LinkConnector(trust, client ?? new RpcClientOptions(), mailboxes) { VitalFeatureMethods = featureMethods };
 
     /// <inheritdoc/>
     public async Task<IAsyncDisposable> ServeAsync(

@@ -67,6 +67,13 @@ public sealed class ClaimFeature : ManagerFeature
         };
 
     /// <inheritdoc/>
+    public override IReadOnlyList<string> VitalMethods =>
+        ["/swarm.ext.v1.Claims/Renew", "/swarm.ext.v1.Claims/Follow", "/swarm.ext.v1.Claims/Write"];
+
+    /// <inheritdoc/>
+    public override IReadOnlyList<string> IdempotentMethods => ["/swarm.ext.v1.Claims/Renew"];
+
+    /// <inheritdoc/>
     public override IReadOnlyList<Func<FeatureContext, IController>> Controllers =>
         [static context => new ClaimController(context.Managers)];
 

@@ -47,6 +47,7 @@ internal sealed class ManagerGroup : IOtherManagers
             // Raft's responses are small, so a leader that cannot receive large packets would stay in office. A padded probe stalls its
             // Raft connections as well, and it loses the quorum.
             OnSlowCall = () => consensus.Transport.Mailbox.Observe(consensus.Transport.ProbeAsync(consensus.Node.Leader)),
+            IdempotentMethods = [.. context.Admission.Kinds.Features.SelectMany(static feature => feature.IdempotentMethods)],
         };
         Mailbox roster = context.CreateVitalMailbox("roster");
         _detours = new DetourMonitor(consensus, _forwarding, roster, _logger);

@@ -10,6 +10,8 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
+    internal IReadOnlyList<string> VitalFeatureMethods => rules.VitalFeatureMethods;
+
     /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
 

@@ -9,6 +9,11 @@ namespace Swarm.Rpc;
 /// <summary>The options that decide who may call a server. They are the same for servers with TLS and in memory.</summary>
 public abstract class CallerRules
 {
+    /// <summary>Gets or sets the full names of the feature methods that may be called over a link. Default: none.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<string> VitalFeatureMethods { get; set; } = [];
+
     /// <summary>
     /// Gets or sets a function that returns true for the id of a node that was removed from the cluster, or of a client that was revoked.
     /// Its certificate is rejected. The server calls this function for each call, on any thread. Default: there is no such id.

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Rpc;
 
-/// <summary>The methods on which Raft, leases, claims and the sessions of nodes depend. Only they use links.</summary>
+/// <summary>The methods that use links: those that Raft and node sessions depend on, and those that features declare.</summary>
 internal static class VitalMethods
 {
     private static readonly string[] Prefixes =
     [
-        "/swarm.ext.v1.Claims/Renew",
-        "/swarm.ext.v1.Claims/Follow",
-        "/swarm.ext.v1.Claims/Write",
         "/swarm.ext.v1.RaftLink/",
         "/swarm.ext.v1.Peer/",
         "/docker.swarmkit.v1.Health/",
@@ -17,5 +14,7 @@ internal static class VitalMethods
     ];
 
     /// <param name="method">The full name, as in gRPC: "/package.Service/Method".</param>
-    public static bool Contains(string method) => Array.Exists(Prefixes, prefix => method.StartsWith(prefix, StringComparison.Ordinal));
+    /// <param name="declared">The full names of the features' vital methods.</param>
+    public static bool Contains(string method, IReadOnlyList<string> declared) =>
+        declared.Contains(method) || Array.Exists(Prefixes, prefix => method.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -26,7 +26,8 @@ internal sealed class InMemoryListener(
     public bool IsClosed { get; private set; }
 
     /// <summary>Gets the mailbox in which the service of a method runs.</summary>
-    public Mailbox GetMailbox(string method) => VitalMethods.Contains(method) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
+    public Mailbox GetMailbox(string method) =>
+        VitalMethods.Contains(method, options.VitalFeatureMethods) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
 
     /// <summary>Gets the key of an address. Local addresses belong to one host, other addresses to the network.</summary>
     public static string KeyOf(string address, string? localHost) => localHost is null ? address : $"{localHost} {address}";

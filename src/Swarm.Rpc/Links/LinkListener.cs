@@ -300,7 +300,10 @@ public sealed class LinkListener
         int maxCalls = GetMaxCalls(nodeId, role);
         IDisposable? watch = null;
         ServerLink link = null!;
-        link = new ServerLink(SelectMailbox(nodeId, role), _methods, peer, maxCalls, OnClosed);
+        link = new ServerLink(SelectMailbox(nodeId, role), _methods, peer, maxCalls, OnClosed)
+        {
+            VitalFeatureMethods = _authorizer.VitalFeatureMethods,
+        };
         if (_isStopping || !new TlsWire(tls, stream, link).TryStart())
         {
             tls.Dispose();

@@ -26,6 +26,8 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
     private bool _isGoingAway;
     private bool _isStopping;
 
+    public IReadOnlyList<string> VitalFeatureMethods { get; init; } = [];
+
     public void Greet()
     {
         Send(FrameType.Greeting, 0, new LinkGreeting { MaxCalls = (uint)maxCalls }.ToByteArray());
@@ -110,7 +112,8 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
         var call = new Call(this, number) { HasDeadline = timeout is not null };
         _calls.Add(number, call);
         Streams.Add(number, call.Stream);
-        call.Begin(Mailbox, VitalMethods.Contains(start.Method) ? methods : null, start.Method, headers, timeout, peer);
+        bool isVital = VitalMethods.Contains(start.Method, VitalFeatureMethods);
+        call.Begin(Mailbox, isVital ? methods : null, start.Method, headers, timeout, peer);
     }
 
     // Services write in their own mailboxes.

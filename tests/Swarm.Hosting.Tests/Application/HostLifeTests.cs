@@ -167,7 +167,7 @@ public sealed class HostLifeTests : IDisposable
     [Fact]
     public async Task NormalStops_AreNotedInTheDirectory_AndOnlyTheLastOnesStay()
     {
-        string file = Path.Combine(_temporary.At("node"), "stopped");
+        string file = Path.Combine(_temporary.At("node"), "feature-jobs-stopped");
         string[] earlier = [.. Enumerable.Range(0, 8).Select(static i => $"earlier{i}")];
         Directory.CreateDirectory(_temporary.At("node"));
         await File.WriteAllLinesAsync(file, earlier);
@@ -186,7 +186,7 @@ public sealed class HostLifeTests : IDisposable
         var log = new LogRecorder();
         using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
         await StartRequestAsync(host);
-        Directory.CreateDirectory(Path.Combine(_temporary.At("node"), "stopped"));
+        Directory.CreateDirectory(Path.Combine(_temporary.At("node"), "feature-jobs-stopped"));
 
         await host.StopAsync().WaitAsync(TestLimits.Hang);
 

@@ -296,7 +296,7 @@ public sealed class BroadcastDetourTests : IDisposable
     }
 
     private string GetProblem(int host) =>
-        string.Concat(_world.Machines[host].Program.Services.GetRequiredService<BroadcastRunner>().Problems.Select(static p => p.Text));
+        string.Concat(_world.Machines[host].Program.Services.GetRequiredService<BroadcastRunner>().Problems);
 
     private IBroadcastTopic<Note> GetTopic(int host) =>
         _world.Machines[host].Program.Services.GetRequiredService<IClusterBroadcast>().GetTopic<Note>("notes");

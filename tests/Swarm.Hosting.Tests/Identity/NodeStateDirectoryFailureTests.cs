@@ -194,6 +194,20 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         Assert.Contains("cannot read or write", e.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Clear_DeletesFeatureState_EvenIfOnlyItsCopyRemains()
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        state.SaveFeatureState("a", ["1"]);
+        state.SaveFeatureState("b", ["2"]);
+        File.Delete(state.File("feature-b"));
+
+        state.Clear();
+
+        Assert.Empty(state.LoadFeatureState("a"));
+        Assert.Empty(state.LoadFeatureState("b"));
+    }
+
     private void DamageEachFile(FileDamage damage)
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
@@ -227,7 +241,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
                 int.Parse(state.LoadManagers().Single(), CultureInfo.InvariantCulture),
                 state.LoadPort(),
                 int.Parse(state.LoadAddresses()!.Listen, CultureInfo.InvariantCulture),
-                int.Parse(state.LoadStoppedProcesses().Single(), CultureInfo.InvariantCulture),
+                int.Parse(state.LoadFeatureState("a").Single(), CultureInfo.InvariantCulture),
             ];
             bool isOlder = damage == FileDamage.OlderVersion && Path.GetDirectoryName(file) == state.File("copy");
             Assert.Equal([isOlder ? 1 : 2, 2, 2, 2], values.Order());
@@ -247,7 +261,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         state.SaveManagers([$"{version}"]);
         state.SavePort(version);
         state.SaveAddresses(new UsedAddresses($"{version}", "", ""));
-        state.SaveStoppedProcesses([$"{version}"]);
+        state.SaveFeatureState("a", [$"{version}"]);
         return credentials;
     }
 

@@ -235,7 +235,10 @@ internal sealed class ReplicatedStores
                 new RaftLeaderResolver(Node, Table, Writer, Proposer),
                 on.CreateConnector(RpcTrust.Mutual(credentials)),
                 Host.Create("forwarding")
-            );
+            )
+            {
+                IdempotentMethods = new ClaimFeature().IdempotentMethods,
+            };
             Health.SetCheck(HealthService.Raft, () => Proposer.Failure is null);
             Health.SetCheck(HealthService.ControlApi, () => Forwarding.HasLeader);
             on.Listen(

@@ -50,7 +50,7 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
             try
             {
                 // The client repeats an interrupted call, and the leader executes it once.
-                using AsyncUnaryCall<ClaimResults> call = _claims.WriteAsync(batch);
+                using AsyncUnaryCall<ClaimResults> call = _claims.WriteAsync(batch, SwarmClient.AllowRetries(default));
                 ClaimResults response = await call;
                 lock (_waiting)
                 {
@@ -67,7 +67,7 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
                 {
                     while (_waiting.TryDequeue(out (ClaimCommand, TaskCompletionSource<ClaimResult> Response) failed))
                     {
-                        failed.Response.SetException(ManagerRouter.IsCallError(e) ? ManagerRouter.ToError(e) : e);
+                        failed.Response.SetException(ManagerCalls.IsCallError(e) ? ManagerCalls.ToError(e) : e);
                     }
                 }
             }

@@ -8,7 +8,7 @@ internal sealed class AttemptTimer : IDisposable
     private readonly ClaimRunner _runner;
     private readonly TimeSpan _timeout;
     private readonly long _started;
-    private readonly Standstill _before;
+    private readonly HostLoad? _before;
     private readonly ITimer _timer;
 
     public AttemptTimer(ClaimRun run, ClaimRunner runner, TimeSpan timeout)
@@ -16,7 +16,7 @@ internal sealed class AttemptTimer : IDisposable
         _run = run;
         _runner = runner;
         _timeout = timeout;
-        _before = runner.Load?.ReadStandstill() ?? default;
+        _before = runner.Host?.RefreshLoad();
         _started = runner.Mailbox.Time.GetTimestamp();
         _timer = runner.Mailbox.Time.CreateTimer(_ => runner.Mailbox.Post(Check), null, timeout, Timeout.InfiniteTimeSpan);
     }
@@ -25,11 +25,12 @@ internal sealed class AttemptTimer : IDisposable
 
     private void Check()
     {
-        Standstill now = _runner.Load?.ReadStandstill() ?? default;
+        HostLoad? now = _runner.Host?.RefreshLoad();
 
         // The handler itself can be the one that blocks the pool.
-        TimeSpan blocked = now.Blocked - _before.Blocked;
-        TimeSpan lost = now.Paused - _before.Paused + (blocked < LoadMachine.MaxStandstill ? blocked : LoadMachine.MaxStandstill);
+        TimeSpan blocked = (now?.TotalBlocked - _before?.TotalBlocked) ?? TimeSpan.Zero;
+        TimeSpan paused = (now?.TotalPaused - _before?.TotalPaused) ?? TimeSpan.Zero;
+        TimeSpan lost = paused + (blocked < LeaseTimes.MaxStandstill ? blocked : LeaseTimes.MaxStandstill);
         TimeSpan left = _timeout + lost - _runner.Mailbox.Time.GetElapsedTime(_started);
         if (lost > TimeSpan.Zero && left > TimeSpan.Zero)
         {

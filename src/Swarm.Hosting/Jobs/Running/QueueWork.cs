@@ -187,14 +187,14 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             return "during an outage of the cluster";
         }
 
-        Standstill standstill = runner.Load?.ReadStandstill() ?? default;
-        if (HasJustEnded(standstill.LastPause))
+        HostLoad? load = runner.Host?.RefreshLoad();
+        if (HasJustEnded(load?.LastPauseTimestamp))
         {
             return "after a pause of the process";
         }
 
         // A handler that blocks the pool itself must still be able to fail.
-        return HasJustEnded(standstill.LastBlock) && IsTimeout(error) ? "while the thread pool was blocked" : null;
+        return HasJustEnded(load?.LastBlockTimestamp) && IsTimeout(error) ? "while the thread pool was blocked" : null;
 
         bool HasJustEnded(long? timestamp) => timestamp is { } end && end > started && runner.Mailbox.Time.GetElapsedTime(end) < AfterPause;
     }

@@ -301,6 +301,7 @@ internal sealed class ManagerRunner(
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
             LocalServices = manager.LocalServices,
             Roles = manager.GetAllowedCallers,
+            VitalFeatureMethods = context.VitalFeatureMethods,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,

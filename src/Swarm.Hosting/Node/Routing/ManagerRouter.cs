@@ -47,7 +47,10 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     /// <summary>Creates the connector of the agent, which selects its managers by SwarmKit's rules.</summary>
     public IRpcConnector CreateAgentConnector() =>
         new AgentConnector(
-            new OwnAddressConnector(context.Dependencies.HasClaims ? context.CreateVitalConnector() : context.CreateConnector(), address),
+            new OwnAddressConnector(
+                context.Dependencies.HasVitalSession ? context.CreateVitalConnector() : context.CreateConnector(),
+                address
+            ),
             address,
             own
         );
@@ -119,7 +122,12 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     /// <summary>Checks whether <see cref="Connect"/> would now select a better manager, or none.</summary>
     public bool IsOutdated(IRpcConnection connection)
     {
-        (_, SwarmManager? used, string? nodeId, _) = (Route)connection;
+        if (connection is not Route route)
+        {
+            throw new ArgumentException("Pass a connection that Connect or ConnectToAlternatives returned.", nameof(connection));
+        }
+
+        (_, SwarmManager? used, string? nodeId, _) = route;
         if (nodeId != context.Credentials.Current?.NodeId)
         {
             // The host has joined again, but an open connection keeps the identity of its former node.

@@ -17,7 +17,7 @@ internal sealed class LeaseRenewals : IStartable
     private const int MaxProblems = 3;
 
     private static readonly TimeSpan MaxProblemAge = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxConfirmDelay = FailoverBudget.Tick;
+    private static readonly TimeSpan MaxConfirmDelay = TimeSpan.FromMilliseconds(100); // One Raft tick, by default.
 
     private readonly LeaseExpiryMachine _machine = new();
     private readonly LeaderMachineRunner _runner;

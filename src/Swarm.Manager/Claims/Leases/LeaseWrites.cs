@@ -24,7 +24,7 @@ internal static class LeaseWrites
         bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
         LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
         LabelValues.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
-        LabelValues.Require(request.Padding.Length <= FailoverBudget.PaddingBytes, "the padding is too large");
+        LabelValues.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
         if (request.Create is not { } lease)
         {
             return;

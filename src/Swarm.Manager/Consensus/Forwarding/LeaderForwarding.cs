@@ -112,6 +112,9 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Gets the action that runs in the mailbox when the leader is slow to answer a call.</summary>
     internal Action OnSlowCall { get; init; } = static () => { };
 
+    /// <summary>Gets the full names of the methods that features declare as safe to run twice.</summary>
+    internal IReadOnlyList<string> IdempotentMethods { get; init; } = [];
+
     /// <summary>Gets or sets the manager that relays calls while the leader cannot be reached directly. A leader change resets it.</summary>
     internal ManagerPeer? Detour
     {

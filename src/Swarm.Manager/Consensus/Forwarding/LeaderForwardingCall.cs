@@ -289,9 +289,9 @@ internal sealed class LeaderForwardingCall
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
     /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
-    private static bool IsIdempotent(IMethod method) =>
+    private bool IsIdempotent(IMethod method) =>
         IsRead(method)
-        || (method.ServiceName == "swarm.ext.v1.Claims" && method.Name == nameof(Api.Ext.Claims.ClaimsBase.Renew))
+        || _owner.IdempotentMethods.Contains(method.FullName)
         || (method.ServiceName == "docker.swarmkit.v1.NodeCA" && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
         || (
             method.ServiceName == "docker.swarmkit.v1.Dispatcher"

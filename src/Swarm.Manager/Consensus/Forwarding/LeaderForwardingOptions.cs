@@ -17,7 +17,7 @@ public sealed class LeaderForwardingOptions
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long a forwarded call can go unanswered before its connection is probed.</summary>
-    internal static readonly TimeSpan SlowCall = FailoverBudget.RenewInterval(FailoverBudget.LeaseDuration);
+    internal static readonly TimeSpan SlowCall = FailoverBudget.SlowCall;
 
     /// <summary>The maximum time that calls in progress wait for a former leader after a leadership change.</summary>
     internal static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(2);

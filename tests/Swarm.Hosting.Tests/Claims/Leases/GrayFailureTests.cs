@@ -90,7 +90,7 @@ public sealed class GrayFailureTests
         TimeSpan renewal = 3 * trip;
 
         // FastElectionTests pins the longest timeout and the retry delay. Each round is a pre-vote and a vote.
-        TimeSpan lastRenewalAge = FailoverBudget.RenewInterval(Lease) + tick + renewal;
+        TimeSpan lastRenewalAge = LeaseTimes.Default.RenewInterval + tick + renewal;
         TimeSpan detection = (trip / 2) + (1.5 * electionTimeout);
         TimeSpan election = (2 * trip) + (3 * tick) + (2 * trip);
 
@@ -98,8 +98,8 @@ public sealed class GrayFailureTests
         Assert.True(
             ((FailoverBudget.ProbeAfterTicks + 1) * tick) + FailoverBudget.RedialAfter(electionTimeout) + connect + trip <= electionTimeout
         );
-        Assert.True(FailoverBudget.RenewInterval(Lease) + FailoverBudget.HedgeDelay(Lease) + connect < detection + election);
-        Assert.True(lastRenewalAge + detection + election + connect + renewal < FailoverBudget.StopAfter(Lease));
+        Assert.True(LeaseTimes.Default.RenewInterval + LeaseTimes.Default.HedgeDelay + connect < detection + election);
+        Assert.True(lastRenewalAge + detection + election + connect + renewal < LeaseTimes.Default.StopAfter);
     }
 
     [Fact]

@@ -114,7 +114,7 @@ internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProv
         call.GetAwaiter()
             .OnCompleted(() =>
             {
-                if (call.Exception?.InnerException is { } error && !ManagerRouter.IsCallError(error))
+                if (call.Exception?.InnerException is { } error && !ManagerCalls.IsCallError(error))
                 {
                     throw new InvalidOperationException("the service has a bug", error);
                 }

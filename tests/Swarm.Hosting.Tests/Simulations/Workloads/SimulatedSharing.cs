@@ -105,7 +105,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
         {
             await call();
         }
-        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
             // The change may be stored or not.
         }

@@ -136,7 +136,8 @@ public sealed class LinkAttackTests : IAsyncLifetime
                 await link.StartAsync(++number, method, headers);
                 await link.SendAsync(FrameType.Complete, number, []);
                 LinkCallStatus? end = await link.ReadEndAsync();
-                Assert.True(VitalMethods.Contains(method) || end?.Code == (int)StatusCode.Unimplemented, method);
+                bool isVital = VitalMethods.Contains(method, TlsCluster.VitalFeatureMethods);
+                Assert.True(isVital || end?.Code == (int)StatusCode.Unimplemented, method);
             }
         }
 

@@ -15,6 +15,7 @@ namespace Swarm.Hosting.Tests.Transport;
 public sealed class LinkTests
 {
     private const string Vital = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
+    private const string VitalOfFeature = "/swarm.ext.v1.Claims/Renew";
     private const string Other = "/docker.swarmkit.v1.LogBroker/PublishLogs";
 
     private readonly TlsCluster _cluster = new();
@@ -26,6 +27,7 @@ public sealed class LinkTests
         await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
 
         Assert.Equal("w1 link", await TlsCluster.CallAsync(connection, Vital));
+        Assert.Equal("w1 link", await TlsCluster.CallAsync(connection, VitalOfFeature));
         Assert.Equal("w1 http2", await TlsCluster.CallAsync(connection, Other));
     }
 
@@ -207,6 +209,7 @@ public sealed class LinkTests
                 ServerServiceDefinition
                     .CreateBuilder()
                     .AddMethod(TlsCluster.MethodOf(Vital), EchoAsync)
+                    .AddMethod(TlsCluster.MethodOf(VitalOfFeature), EchoAsync)
                     .AddMethod(TlsCluster.MethodOf(Other), EchoAsync)
                     .Build(),
             ]

@@ -8,6 +8,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -110,6 +111,8 @@ internal sealed class TlsCluster
             : throw new InvalidOperationException("no answer");
     }
 
+    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new ClaimFeature().VitalMethods;
+
     public async Task<RpcServer> ServeAsync(
         Action<RpcServerOptions>? set = null,
         NodeCredentialsSource? credentials = null,
@@ -121,6 +124,7 @@ internal sealed class TlsCluster
             RemoteAddress = "127.0.0.1:0",
             RemoteServices = Services(),
             Roles = Roles.Of,
+            VitalFeatureMethods = VitalFeatureMethods,
             StopGracePeriod = TimeSpan.Zero,
             HandshakeTimeout = TestLimits.Hang,
         };
@@ -137,10 +141,10 @@ internal sealed class TlsCluster
 
     /// <summary>Connects as a node does: vital methods use a link if the server permits it.</summary>
     public static IRpcConnection ConnectWithLinks(RpcServer server, RpcTrust trust) =>
-        new LinkConnector(trust, new RpcClientOptions { ConnectTimeout = TestLimits.Hang }, new ThreadPoolMailboxFactory()).Connect(
-            server.RemoteEndPoint!.ToString(),
-            SwarmRoleNames.Manager
-        );
+        new LinkConnector(trust, new RpcClientOptions { ConnectTimeout = TestLimits.Hang }, new ThreadPoolMailboxFactory())
+        {
+            VitalFeatureMethods = VitalFeatureMethods,
+        }.Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
 
     /// <summary>Gets a method whose messages are not converted.</summary>
     public static Method<byte[], byte[]> MethodOf(string fullName)

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Grpc.Core;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The retry policy that lets a node's calls ride out a leader election. Use <see cref="RetryAsync"/> for a single call, and the other
+/// members for a custom loop, such as a stream or a batching sender. Thread-safe, and safe to use in vital mailboxes.
+/// </summary>
+[Experimental("SWARM001")]
+public static class ManagerCalls
+{
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Gets how long to keep retrying before reporting an outage: 10 seconds, which is longer than an election.</summary>
+    public static TimeSpan MaxOutage => TimeSpan.FromSeconds(10);
+
+    /// <summary>Checks whether an exception comes from a failed, canceled or disconnected call, rather than from a bug.</summary>
+    public static bool IsCallError(Exception error) =>
+        error is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException;
+
+    /// <summary>Converts an exception that <see cref="IsCallError"/> accepts into one with an error code.</summary>
+    public static SwarmException ToError(Exception error) =>
+        error switch
+        {
+            null => throw new ArgumentNullException(nameof(error)),
+            SwarmException known => known,
+            RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                "the manager has not responded in time",
+                error
+            ),
+            RpcException failed => RpcErrors.ToSwarmException(failed),
+            _ => new SwarmException(SwarmErrorCode.Unavailable, "the connection to the manager was closed", error),
+        };
+
+    /// <summary>Gets the delay before the next attempt, which doubles from 20 ms up to 250 ms.</summary>
+    /// <param name="failures">The number of consecutive failures, at least 1.</param>
+    public static TimeSpan GetRetryDelay(int failures)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(failures, 1);
+        return ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures);
+    }
+
+    /// <summary>Creates the error for a caller whose attempts have failed for <see cref="MaxOutage"/>.</summary>
+    /// <param name="cause">The last attempt's error.</param>
+    /// <param name="advice">A sentence that tells the caller what to do next.</param>
+    public static SwarmException CreateOutageError(SwarmException cause, string advice)
+    {
+        ArgumentNullException.ThrowIfNull(cause);
+        ArgumentNullException.ThrowIfNull(advice);
+        if (cause.Reason == OtherCluster.StoppedReason)
+        {
+            return new SwarmException(cause.Code, cause.Message, cause) { Reason = cause.Reason };
+        }
+
+        string message = $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). {advice}";
+        return new SwarmException(SwarmErrorCode.Unavailable, message, cause);
+    }
+
+    /// <summary>Retries an idempotent call for up to <see cref="MaxOutage"/>. Only <c>InvalidArgument</c> is not retried.</summary>
+    /// <exception cref="SwarmException">The manager's rejection, or Unavailable if no leader responded.</exception>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> call, TimeProvider time, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(call);
+        ArgumentNullException.ThrowIfNull(time);
+
+        // A long poll can fail after a long time in which all was well. So the outage begins with the first failure.
+        long? started = null;
+        for (int failures = 1; ; failures++)
+        {
+            try
+            {
+                return await call();
+            }
+            catch (Exception e) when (IsCallError(e))
+            {
+                started ??= time.GetTimestamp();
+                await Task.Delay(GetRetryDelay(failures), time, cancellationToken);
+                SwarmException error = ToError(e);
+                if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started.Value) >= MaxOutage)
+                {
+                    throw IsRejection(error.Code) ? error : CreateOutageError(error, "Try again later");
+                }
+            }
+        }
+    }
+
+    private static bool IsRejection(SwarmErrorCode code) =>
+        code
+            is SwarmErrorCode.InvalidArgument
+                or SwarmErrorCode.NotFound
+                or SwarmErrorCode.PermissionDenied
+                or SwarmErrorCode.FailedPrecondition
+                or SwarmErrorCode.ResourceExhausted
+                or SwarmErrorCode.Unimplemented;
+}
