@@ -31,5 +31,25 @@ public static class ForeignText
         return string.Join('\n', text.Split('\n').Select(Clean));
     }
 
+    /// <summary>Gets whether a string is nonempty, within a length, valid UTF-16 and free of control characters.</summary>
+    public static bool IsPrintable(string text, int maxLength)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        for (int i = 0; i < text.Length; i++)
+        {
+            if (char.IsSurrogatePair(text, i))
+            {
+                i++;
+            }
+            else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
+            {
+                // UTF-8 cannot contain half of a pair, so different keys would become equal.
+                return false;
+            }
+        }
+
+        return text.Length > 0 && text.Length <= maxLength;
+    }
+
     private static bool IsUnsafe(char c) => char.IsControl(c) || (int)c is (>= 0x2028 and <= 0x202e) or (>= 0x2066 and <= 0x2069);
 }

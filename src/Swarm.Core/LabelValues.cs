@@ -68,23 +68,4 @@ public static class LabelValues
             return null;
         }
     }
-
-    /// <summary>Gets whether a string is nonempty, within a length, valid UTF-16 and free of control characters.</summary>
-    public static bool IsPrintable(string text, int maxLength)
-    {
-        for (int i = 0; i < text.Length; i++)
-        {
-            if (char.IsSurrogatePair(text, i))
-            {
-                i++;
-            }
-            else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
-            {
-                // UTF-8 cannot contain half of a pair, so different keys would become equal.
-                return false;
-            }
-        }
-
-        return text.Length > 0 && text.Length <= maxLength;
-    }
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -9,6 +12,9 @@ namespace Swarm.Manager;
 /// <summary>A <see cref="ManagerFeature"/>'s access to its manager. Valid until that manager stops. Thread-safe.</summary>
 public sealed class FeatureContext
 {
+    /// <summary>The <see cref="SwarmException.Reason"/> when the cluster can no longer tell whether a retried call was applied.</summary>
+    public const string SessionExpiredReason = RetryProtocol.SessionExpiredReason;
+
     private const int MaxProblemLength = 500;
 
     private readonly BuiltInContext _manager;
@@ -28,6 +34,12 @@ public sealed class FeatureContext
         _controllers = new IsolatedController?[feature.Controllers.Count];
     }
 
+    /// <summary>Gets the latest committed state on this manager. Unlike <see cref="ReadAsync"/>, it can be stale.</summary>
+    public StoreView Committed => Writer.Committed;
+
+    /// <summary>Gets whether a backup has been restored into this cluster, as of <see cref="Committed"/>.</summary>
+    public bool IsRestored => Committed.IsRestored();
+
     /// <summary>Gets the cluster's managers and their status.</summary>
     public ManagerStatusList Managers => _manager.Statuses;
 
@@ -46,8 +58,7 @@ public sealed class FeatureContext
     /// <summary>Gets the current leadership term, or 0 if this manager is not the leader.</summary>
     public ulong LeadingTerm => Writer.LeadingTerm;
 
-    /// <summary>Gets the writer, for <see cref="LeaderMachineRunner"/>. Its commands bypass admission.</summary>
-    internal StoreWriter Writer => _manager.Writer;
+    private StoreWriter Writer => _manager.Writer;
 
     /// <summary>Gets the health line for a recent handler failure. It expires, because the method may never be called again.</summary>
     internal string? RecentFailure =>
@@ -93,6 +104,36 @@ public sealed class FeatureContext
         }
     }
 
+    /// <summary>Subscribes to leadership changes for the lifetime of the manager.</summary>
+    /// <param name="changed">
+    /// Receives each new <see cref="LeadingTerm"/>, in order. All writes wait for it, so post any real work to a mailbox. An exception is
+    /// logged and degrades health.
+    /// </param>
+    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    public void OnLeadershipChanged(Action<ulong> changed)
+    {
+        ArgumentNullException.ThrowIfNull(changed);
+        RequireConfiguring();
+        Writer.LeadershipChanged += (_, change) =>
+        {
+            try
+            {
+                changed(change.IsLeading ? change.LeadingTerm : 0);
+            }
+            catch (Exception e)
+            {
+                ReportFailure("leadership callback", e);
+            }
+        };
+    }
+
+    /// <summary>Checks whether this cluster has stopped in favor of a second cluster that formed among the same peers.</summary>
+    /// <returns>The error with which to refuse exclusive work, or null if the cluster is active.</returns>
+    public SwarmException? GetClusterStoppedError() =>
+        Committed.FindOtherCluster() is { Wins: true } other
+            ? new SwarmException(SwarmErrorCode.Unavailable, other.Problem) { Reason = OtherCluster.StoppedReason }
+            : null;
+
     /// <inheritdoc cref="SwarmManager.ReadAsync"/>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _manager.Group.ReadAsync(cancellationToken);
 
@@ -110,6 +151,41 @@ public sealed class FeatureContext
     {
         ArgumentNullException.ThrowIfNull(update);
         return Writer.SubmitAsync(name, tx => update(Isolate(tx)), cancellationToken);
+    }
+
+    /// <summary>Makes a handler's write idempotent, even across failovers. Use it at most once per call.</summary>
+    /// <param name="tx">The transaction from <see cref="SubmitAsync"/>.</param>
+    /// <param name="call">The call. Unless it has an idempotency key (<c>SwarmClient.AllowRetries</c>), the write always runs.</param>
+    /// <param name="write">
+    /// Makes the change, and returns the result to store for retries, or null to store nothing. Keep the result small and free of secrets,
+    /// because read-only clients can see it.
+    /// </param>
+    /// <returns>The stored result of an earlier attempt if there is one; otherwise, the result of <paramref name="write"/>.</returns>
+    /// <exception cref="ArgumentException">The transaction belongs to something other than this feature.</exception>
+    /// <exception cref="SwarmException">
+    /// A later call from the same client overtook this one, or the result may have been evicted (<see cref="SessionExpiredReason"/>).
+    /// </exception>
+    public T? WriteOnce<T>(IStoreTransaction tx, ServerCallContext call, Func<T?> write)
+        where T : class, IMessage, new()
+    {
+        ArgumentNullException.ThrowIfNull(tx);
+        ArgumentNullException.ThrowIfNull(call);
+        ArgumentNullException.ThrowIfNull(write);
+        IStoreTransaction store =
+            (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
+            ?? throw new ArgumentException("Pass the transaction that SubmitAsync provides.", nameof(tx));
+        if (Receipts.Find<T>(store, call) is { } earlier)
+        {
+            return earlier;
+        }
+
+        T? result = write();
+        if (result is not null)
+        {
+            Receipts.Add(store, call, result);
+        }
+
+        return result;
     }
 
     /// <summary>Reads one of the feature's controllers between turns. It can reflect changes that are not committed yet.</summary>

@@ -30,7 +30,7 @@ internal sealed class ReservedKinds
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (ManagerFeature feature in features)
         {
-            if (!LabelValues.IsPrintable(feature.Name ?? "", MaxNameLength) || !names.Add(feature.Name!))
+            if (!ForeignText.IsPrintable(feature.Name ?? "", MaxNameLength) || !names.Add(feature.Name!))
             {
                 throw new ArgumentException(
                     $"{feature.GetType().Name} is named '{feature.Name}'. Use a unique name of 1 to {MaxNameLength} characters."
@@ -100,29 +100,33 @@ internal sealed class ReservedKinds
         return ForeignText.Clean(string.Join(", ", missing.Take(MaxNamedFeatures)));
     }
 
-    /// <summary>Stores a kind with its current rules, if it belongs to the feature.</summary>
-    public bool TryDefine(IStoreTransaction tx, string kind, ManagerFeature feature)
+    /// <summary>Stores a kind with its current rules, and returns it. Null if it does not belong to the feature.</summary>
+    public Extension? Define(IStoreTransaction tx, string kind, ManagerFeature feature)
     {
         if (!_kinds.TryGetValue(kind, out var known) || known.Owner != feature || known.Rules.Name != kind)
         {
-            return false;
+            return null;
         }
 
         if (tx.GetByName<Extension>(kind) is not { } stored)
         {
             tx.Create(new Extension { Id = tx.Ids.NewId(), Annotations = known.Rules });
         }
-        else if (!known.Rules.Equals(stored.Annotations))
+        else if (known.Rules.Equals(stored.Annotations))
+        {
+            return stored;
+        }
+        else
         {
             if (Has(stored.Annotations, OwnerLabel) && !IsInstalled(stored.Annotations))
             {
-                return false;
+                return null;
             }
 
             tx.Update(stored.WithAnnotations(known.Rules));
         }
 
-        return true;
+        return tx.GetByName<Extension>(kind);
     }
 
     private static bool Has(Annotations? rules, string label) => rules is not null && rules.Labels.ContainsKey(label);
@@ -154,7 +158,7 @@ internal sealed class ReservedKinds
             rules.Labels[BackupLabel] = "true";
         }
 
-        if (!LabelValues.IsPrintable(kind, MaxNameLength) || !_kinds.TryAdd(kind, (feature, rules)))
+        if (!ForeignText.IsPrintable(kind, MaxNameLength) || !_kinds.TryAdd(kind, (feature, rules)))
         {
             throw new ArgumentException(
                 $"Feature '{feature.Name}' declares the kind '{kind}', which is taken or invalid. "

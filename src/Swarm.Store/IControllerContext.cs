@@ -26,6 +26,11 @@ public interface IControllerContext
     [EditorBrowsable(EditorBrowsableState.Never)]
     SeededRandom Random { get; }
 
+    /// <summary>Returns a random number that simulations can reproduce, for example to break a tie. Never use it for secrets.</summary>
+    /// <param name="maxValue">The exclusive upper bound, at least 1. The lower bound is 0.</param>
+    /// <exception cref="ArgumentOutOfRangeException"><paramref name="maxValue"/> is less than 1.</exception>
+    int NextRandom(int maxValue) => Random.Next(maxValue);
+
     /// <summary>
     /// Runs a transaction. Put each decision completely into one transaction: the next transaction can be in a different log entry.
     /// </summary>

@@ -49,8 +49,9 @@ internal sealed class TestManager : IAsyncDisposable
         _watch = new WatchService(Writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"), watches);
 
         // These two are not started, so the leases of a test never expire.
-        _leases = new LeaseRenewals(Writer, new(), mailbox, static (_, _) => Task.CompletedTask, NullLogger.Instance);
-        _claims = new ClaimService(Writer, _leases, new(), mailbox, _ => Task.FromResult(Writer.Committed), NullLogger.Instance);
+        FeatureContext jobs = JobFeatureContext.Create(Writer);
+        _leases = new LeaseRenewals(jobs, mailbox, static (_, _) => Task.CompletedTask, NullLogger.Instance);
+        _claims = new ClaimService(jobs, _leases, mailbox, _ => Task.FromResult(Writer.Committed), NullLogger.Instance);
         InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,

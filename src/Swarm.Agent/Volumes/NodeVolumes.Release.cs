@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 

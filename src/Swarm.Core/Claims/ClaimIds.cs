@@ -93,5 +93,5 @@ public static class ClaimIds
     }
 
     /// <summary>Gets whether a text can be a key, the id of a job, a group or the name of a lock.</summary>
-    public static bool IsValidKey(string text) => LabelValues.IsPrintable(text, ClaimLimits.MaxKeyLength);
+    public static bool IsValidKey(string text) => ForeignText.IsPrintable(text, ClaimLimits.MaxKeyLength);
 }

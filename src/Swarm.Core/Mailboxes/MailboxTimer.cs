@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-using Swarm.Core;
+using System.Diagnostics.CodeAnalysis;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>
-/// Runs an action in a mailbox at a given time. The time can be changed. Uses a clock that never goes back. Use it only in that mailbox.
-/// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>A one-shot timer that runs its callback in a mailbox. Set it only from that mailbox.</summary>
+/// <remarks>Unlike a .NET timer, it never fires early, and never fires for a deadline that has been replaced or canceled.</remarks>
+[Experimental("SWARM001")]
 public sealed class MailboxTimer
 {
     private readonly Mailbox _mailbox;
@@ -16,9 +14,15 @@ public sealed class MailboxTimer
     private readonly ITimer _timer;
     private DateTimeOffset? _due;
 
-    /// <summary>Creates a timer that runs an action in a mailbox.</summary>
+    /// <summary>Creates a timer with no deadline.</summary>
+    /// <param name="mailbox">Runs the callback.</param>
+    /// <param name="now">Reads the clock that deadlines refer to. It must never go backward.</param>
+    /// <param name="action">The callback. An exception is treated like any other unhandled exception in the mailbox.</param>
     public MailboxTimer(Mailbox mailbox, Func<DateTimeOffset> now, Action action)
     {
+        ArgumentNullException.ThrowIfNull(mailbox);
+        ArgumentNullException.ThrowIfNull(now);
+        ArgumentNullException.ThrowIfNull(action);
         _mailbox = mailbox;
         _now = now;
         _action = action;
@@ -34,8 +38,8 @@ public sealed class MailboxTimer
         );
     }
 
-    /// <summary>Changes the time of the timer.</summary>
-    /// <param name="due">The new time. If it is in the past, the action runs immediately. Null stops the timer.</param>
+    /// <summary>Replaces the deadline.</summary>
+    /// <param name="due">The new deadline, or null to cancel it. A deadline in the past fires as soon as possible.</param>
     public void Set(DateTimeOffset? due)
     {
         if (due == _due)

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>How much application data fits in a manager's memory. Every manager holds all of it, so the smallest one sets the limit.</summary>
-/// <param name="Memory">The bytes that the garbage collector of the manager can use. Null if they are unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <param name="Memory">The bytes available to the manager's garbage collector, or null if unknown.</param>
+/// <remarks>All features share the budget, and each must limit its own data.</remarks>
+[Experimental("SWARM001")]
 public readonly record struct MemoryBudget(long? Memory)
 {
     /// <summary>The engine label with <see cref="Memory"/>. A node has it only if its memory limits the space.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.memory";
 
     private const long Mebibyte = 1024 * 1024;
@@ -24,30 +28,37 @@ public readonly record struct MemoryBudget(long? Memory)
     private const long LargeBaseMemory = 512 * Mebibyte;
     private const int LargeMemoryPerByte = 4;
 
-    /// <summary>Gets the budget in bytes.</summary>
+    /// <summary>Gets the budget in serialized bytes, from 1 MiB to 1,280 MiB.</summary>
     public long Bytes => Memory is { } memory ? Math.Min(GetBytes(memory), MaxBytes) : MaxBytes;
 
     /// <summary>Gets whether more memory would give more space.</summary>
     public bool IsLimitedByMemory => Bytes < MaxBytes;
 
     /// <summary>Gets the size of the largest backup that fits into the memory. The backup of full queues and keys does.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public long MaxRestoreBytes => Memory is { } memory ? GetBytes(memory) / 2 * 3 : long.MaxValue;
 
     /// <summary>Gets the memory with which a backup of a size can be restored.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static long GetMemoryForRestore(long bytes)
     {
         long space = ((bytes / 3) + 1) * 2;
         return Math.Min(SmallBaseMemory + (space * SmallMemoryPerByte), LargeBaseMemory + (space * LargeMemoryPerByte));
     }
 
-    /// <summary>Gets the space of a cluster.</summary>
-    public static MemoryBudget Of(IEnumerable<Node> managers) => new(managers.Min(ReadMemory));
+    /// <summary>Gets a cluster's budget from its manager nodes.</summary>
+    public static MemoryBudget Of(IEnumerable<Node> managers)
+    {
+        ArgumentNullException.ThrowIfNull(managers);
+        return new(managers.Min(ReadMemory));
+    }
 
     /// <summary>Gets the space that this process could give to a cluster.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static MemoryBudget Of(IMailboxFactory process) => new(process.ReadUsage(includeThreads: false)?.MemoryLimit);
-
-    /// <summary>Formats a size, for example "1.5 MiB".</summary>
-    public static string Format(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{(double)bytes / Mebibyte:0.#} MiB");
 
     private static long GetBytes(long memory)
     {

@@ -16,6 +16,13 @@ public static partial class SwarmObjectExtensions
         return node.Description?.Engine?.Labels.TryGetValue(NodeVersions.Label, out string? version) == true ? version : "";
     }
 
+    /// <summary>Gets the IP address at which a node's ports can be reached, or an empty string if it has never connected.</summary>
+    public static string GetAdvertisedAddress(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return AdvertisedAddress.Get(node);
+    }
+
     /// <summary>Describes what is wrong with a node, such as a full disk. Returns an empty string if no problem is known.</summary>
     public static string GetProblem(this Node node)
     {

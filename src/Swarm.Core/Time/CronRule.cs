@@ -66,7 +66,7 @@ public sealed class CronRule
 
         // The start of a task takes about as long as a second. Somebody who writes a sixth field usually means another schedule.
         bool hasSixFields = SplitFields(expression).Length == 6;
-        if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || TryParse(expression) is not { } times)
+        if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || ToTimes(expression) is not { } times)
         {
             string problem = hasSixFields ? "has six fields, but a cron expression has five" : "is not a cron expression";
             error = $"\"{expression}\" {problem}: use minute, hour, day, month and weekday, such as \"30 3 * * *\", or @daily";
@@ -76,15 +76,15 @@ public sealed class CronRule
         return TryCreate(expression, times, timeZoneName, zone, out rule, out error);
     }
 
-    /// <summary>Creates the rule of a schedule of jobs. It can also have a first field for the second, or be an interval such as "@every 90s".</summary>
+    /// <summary>Parses a cron expression with an optional leading seconds field, or an interval such as <c>@every 90s</c>.</summary>
     /// <param name="expression">The cron expression or the interval.</param>
     /// <param name="timeZoneName">The name of the time zone.</param>
     /// <param name="start">The time from which an interval counts.</param>
+    /// <param name="rule">The rule, with the default overlap policy and deadline.</param>
     /// <param name="error">Why the expression or the time zone is not valid.</param>
     /// <param name="zone">The time zone to use instead of the one with this name.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool TryCreateForJobs(
+    [Experimental("SWARM001")]
+    public static bool TryParse(
         string expression,
         string timeZoneName,
         DateTimeOffset start,
@@ -94,6 +94,7 @@ public sealed class CronRule
     )
     {
         ArgumentNullException.ThrowIfNull(expression);
+        ArgumentNullException.ThrowIfNull(timeZoneName);
         rule = null;
         if (expression.StartsWith(Every, StringComparison.OrdinalIgnoreCase))
         {
@@ -113,7 +114,7 @@ public sealed class CronRule
             return false;
         }
 
-        if (TryParse(expression) is not { } times)
+        if (ToTimes(expression) is not { } times)
         {
             error =
                 $"\"{expression}\" is not a cron expression: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
@@ -125,9 +126,7 @@ public sealed class CronRule
     }
 
     /// <summary>Formats an expression and a time zone: "30 3 * * * (Europe/Vienna)". The leader stores this form to notice a new rule.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static string Format(string expression, string timeZoneName) => $"{expression} ({timeZoneName})";
+    internal static string Format(string expression, string timeZoneName) => $"{expression} ({timeZoneName})";
 
     /// <summary>Gets the next planned time.</summary>
     /// <param name="after">The result is later than this time.</param>
@@ -148,8 +147,20 @@ public sealed class CronRule
     internal static TimeZoneInfo? FindSubstitute(string timeZoneName) =>
         FindZone(timeZoneName) is null && TZConvert.KnownIanaTimeZoneNames.Contains(timeZoneName) ? TimeZoneInfo.Utc : null;
 
-    internal CronRule With(CronOverlap overlap, TimeSpan deadline) =>
-        new(Expression, _times, TimeZone, TimeZoneName) { Overlap = overlap, Deadline = deadline };
+    /// <summary>Returns a copy with a different <see cref="Overlap"/> and <see cref="Deadline"/>.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The policy is undefined, or the deadline is not between 0 and 36,500 days.</exception>
+    [Experimental("SWARM001")]
+    public CronRule With(CronOverlap overlap, TimeSpan deadline)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(deadline, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(deadline, TimeSpan.FromDays(36_500));
+        return new(Expression, _times, TimeZone, TimeZoneName)
+        {
+            Overlap = Enum.IsDefined(overlap) ? overlap : throw new ArgumentOutOfRangeException(nameof(overlap)),
+            Deadline = deadline,
+            Interval = Interval,
+        };
+    }
 
     private static bool TryCreate(
         string expression,
@@ -217,7 +228,7 @@ public sealed class CronRule
 
     private static string[] SplitFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
-    private static CronExpression[]? TryParse(string expression)
+    private static CronExpression[]? ToTimes(string expression)
     {
         // The parser calls itself for each value of a list. Without the limit, a long expression could end the program.
         if (string.IsNullOrWhiteSpace(expression) || expression.Length > MaxExpressionLength)

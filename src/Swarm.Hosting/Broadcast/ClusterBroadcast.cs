@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
@@ -38,7 +39,7 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
     private static void CheckName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        if (!LabelValues.IsPrintable(name, MaxTopicLength))
+        if (!ForeignText.IsPrintable(name, MaxTopicLength))
         {
             throw new ArgumentException($"Use a name of 1 to {MaxTopicLength} characters, without control characters.", nameof(name));
         }

@@ -3,8 +3,8 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
@@ -94,7 +94,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             const string Message = $"this host's session expired before the leader confirmed the call. {UnknownOutcome}";
             sent.Response?.TrySetException(
-                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = RetryProtocol.SessionExpiredReason }
+                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = FeatureContext.SessionExpiredReason }
             );
         }
     }

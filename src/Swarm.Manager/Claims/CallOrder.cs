@@ -24,7 +24,7 @@ internal sealed class CallOrder
     /// <exception cref="SwarmException">The call is late, or is for another leader.</exception>
     public void Accept(CallSequence call, string nodeId, ulong term, IStoreReader state)
     {
-        LabelValues.Require(call.Sender.Length <= MaxSenderLength, "the name of the sender is too long");
+        ClaimErrors.Require(call.Sender.Length <= MaxSenderLength, "the name of the sender is too long");
         if (!_lastCalls.TryGetValue(nodeId, out List<(string Sender, ulong Number)>? senders))
         {
             _lastCalls.Keys.Where(id => state.Get<Node>(id) is null).ToList().ForEach(id => _lastCalls.Remove(id));

@@ -21,15 +21,15 @@ internal sealed partial class ClaimCommandBatch
     // Returns a copy without unknown fields, so that a caller cannot store more than was checked.
     private static JobSpec ValidateJob(JobSpec? sent)
     {
-        LabelValues.Require(sent is not null, "the command has no job");
-        LabelValues.Require(sent.Arguments.Length <= ClaimLimits.MaxArgumentBytes, "the data is too large");
-        LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
+        ClaimErrors.Require(sent is not null, "the command has no job");
+        ClaimErrors.Require(sent.Arguments.Length <= ClaimLimits.MaxArgumentBytes, "the data is too large");
+        ClaimErrors.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
         ValidateDelay(sent.DelayMs);
         ValidateDelay(sent.KeepMs);
-        LabelValues.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
-        LabelValues.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
-        LabelValues.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
-        LabelValues.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
+        ClaimErrors.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
+        ClaimErrors.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
+        ClaimErrors.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
+        ClaimErrors.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
         return new JobSpec
         {
             Group = sent.Group,
@@ -67,8 +67,8 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult AddJob(ClaimCommand command, Claim? stored)
     {
         Enqueue sent = command.Enqueue;
-        LabelValues.Require(command.Key.Length > 0, "the key is empty");
-        LabelValues.Require(Enum.IsDefined(sent.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
+        ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
+        ClaimErrors.Require(Enum.IsDefined(sent.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
         JobSpec job = ValidateJob(sent.Job);
         WorkStatus work = GetQueue(command.Work);
         bool hasReplaced = false;
@@ -236,7 +236,7 @@ internal sealed partial class ClaimCommandBatch
             return null;
         }
 
-        LabelValues.Require(
+        ClaimErrors.Require(
             !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
             "this job cannot follow another one, because it could wait for itself"
         );
@@ -284,7 +284,7 @@ internal sealed partial class ClaimCommandBatch
     {
         for (int step = 0; step < MaxCycleLength && predecessor is not null; step++)
         {
-            LabelValues.Require(
+            ClaimErrors.Require(
                 ClaimIds.Of(predecessor) != batch,
                 "this job follows the end of its own batch, so it would wait for itself"
             );
@@ -318,7 +318,7 @@ internal sealed partial class ClaimCommandBatch
             return null;
         }
 
-        LabelValues.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
+        ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
         if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0 })
         {
             return claims.FindBatch(sent.Batch);

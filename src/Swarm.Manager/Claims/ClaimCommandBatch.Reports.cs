@@ -24,10 +24,10 @@ internal sealed partial class ClaimCommandBatch
         ByteString? data = report.Checkpoint?.Data ?? report.Succeeded?.Result;
         JobRun? run = failure?.Run ?? report.Succeeded?.Run ?? report.Released?.Run;
         ValidateDelay(failure?.DelayMs ?? report.Released?.DelayMs ?? 0);
-        LabelValues.Require(data is not { Length: > ClaimLimits.MaxResultBytes }, "the data is too large");
-        LabelValues.Require(report.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
-        LabelValues.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the type of the error is too long");
-        LabelValues.Require(
+        ClaimErrors.Require(data is not { Length: > ClaimLimits.MaxResultBytes }, "the data is too large");
+        ClaimErrors.Require(report.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
+        ClaimErrors.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the type of the error is too long");
+        ClaimErrors.Require(
             run is not { Error.Length: > ClaimLimits.MaxMessagesLength }
                 && failure
                     is null

@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
@@ -14,7 +13,7 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 namespace Swarm.Manager;
 
 /// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
-internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller, ManagerStatusList managers)
+internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, FeatureCaller caller, ManagerStatusList managers)
 {
     // The size of the claim of a lock.
     private const int LockBytes = 300;
@@ -66,20 +65,20 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private static ClaimResult ToResult(SwarmException error) =>
         new()
         {
-            Code = (int)RpcErrors.ToStatusCode(error.Code),
+            Code = (int)RpcErrors.ToRpcException(error).StatusCode,
             Error = error.Message,
             Reason = error.Reason ?? "",
         };
 
     private static ClaimRules ValidateTarget(ClaimCommand command)
     {
-        LabelValues.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
-        LabelValues.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
+        ClaimErrors.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
+        ClaimErrors.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
         return ClaimRules.Of(command.Work);
     }
 
     private static void ValidateDelay(long milliseconds) =>
-        LabelValues.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
+        ClaimErrors.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
 
@@ -98,7 +97,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private ClaimResult Apply(ClaimCommand command)
     {
         Action action = command.ActionCase;
-        LabelValues.Require(
+        ClaimErrors.Require(
             action != Action.None,
             "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
         );
@@ -224,7 +223,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
     {
-        LabelValues.Require(command.Key.Length > 0, "the key is empty");
+        ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
         WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
         if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
@@ -261,9 +260,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private Claim CreateLock(ClaimCommand command)
     {
         LockRecord sent = command.AcquireLock;
-        LabelValues.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
+        ClaimErrors.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
         int slash = command.Key.LastIndexOf('/');
-        LabelValues.Require(slash > 0, "the key of a lock begins with its lease");
+        ClaimErrors.Require(slash > 0, "the key of a lock begins with its lease");
         if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -108,8 +107,8 @@ public sealed class ClaimFeature : ManagerFeature
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"this host has too little memory to become a manager. The cluster stores {MemoryBudget.Format(bytes)} of jobs and keys, "
-                    + $"but the {MemoryBudget.Format(memory)} that .NET can use here hold only {MemoryBudget.Format(budget.Bytes)}. "
+                $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of jobs and keys, "
+                    + $"but the {ClaimSpace.Format(memory)} that .NET can use here hold only {ClaimSpace.Format(budget.Bytes)}. "
                     + "Give this host as much memory as the other managers, or empty the queues"
             );
         }
@@ -146,7 +145,7 @@ public sealed class ClaimFeature : ManagerFeature
             job.LastRun = job.LastRun is { Outcome: JobRun.Types.Outcome.Running } ? null : job.LastRun;
         }
 
-        return resource.WithPayload(Payloads.Pack(claim));
+        return resource.WithPayload(ClaimRecords.Pack(claim));
     }
 
     /// <inheritdoc/>
@@ -165,20 +164,8 @@ public sealed class ClaimFeature : ManagerFeature
         IMailboxFactory mailboxes = context.Mailboxes;
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(
-            context.Writer,
-            context.Managers,
-            mailboxes.CreateVital("leases"),
-            context.ConfirmLeadershipAsync,
-            logger
-        )
-        {
-            Submit = context.SubmitAsync,
-        };
-        var service = new ClaimService(context.Writer, leases, context.Managers, mailboxes.CreateVital("claims"), context.ReadAsync, logger)
-        {
-            Submit = context.SubmitAsync,
-        };
+        var leases = new LeaseRenewals(context, mailboxes.CreateVital("leases"), context.ConfirmLeadershipAsync, logger);
+        var service = new ClaimService(context, leases, mailboxes.CreateVital("claims"), context.ReadAsync, logger);
         _isOfOnlyNode = leases.IsOfOnlyNode;
         context.AddBackgroundWork(leases.Start, leases.DisposeAsync);
         context.AddBackgroundWork(service.Start, service.DisposeAsync);

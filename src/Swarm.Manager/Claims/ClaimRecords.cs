@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -32,6 +32,8 @@ internal static class ClaimRecords
 
     // Each job can have a group and a partition of its own. The leader needs about 350 bytes of memory for each of them.
     private const int IndexBytes = 128;
+
+    private static readonly ConcurrentDictionary<System.Type, string> TypeUrls = new();
 
     /// <summary>Parses a private copy of a claim. Null if the resource is not a claim.</summary>
     /// <exception cref="SwarmException">An incompatible version stored it.</exception>
@@ -180,17 +182,30 @@ internal static class ClaimRecords
             return changed;
         }
 
-        ManagedKinds.EnsureExists(tx, kind, "Exclusive work inside applications. The managers write these resources.");
+        if (tx.GetByName<Api.Objects.Extension>(kind) is null)
+        {
+            var annotations = new Annotations { Name = kind };
+            tx.Create(new Api.Objects.Extension { Id = tx.Ids.NewId(), Annotations = annotations });
+        }
+
         var created = new Resource
         {
             Id = id,
             Annotations = new Annotations { Name = GetName(id) },
             Kind = kind,
-            Payload = Payloads.Pack(payload),
+            Payload = Pack(payload),
         };
         tx.Create(created);
         return created;
     }
+
+    // Any.Pack would load the message descriptors through reflection, which slows down startup.
+    public static Any Pack(IMessage payload) =>
+        new()
+        {
+            TypeUrl = TypeUrls.GetOrAdd(payload.GetType(), static type => $"type.googleapis.com/swarm.ext.v1.{type.Name}"),
+            Value = payload.ToByteString(),
+        };
 
     // The store needs a name that is unique without regard to case, but keys are case-sensitive.
     private static string GetName(string id)

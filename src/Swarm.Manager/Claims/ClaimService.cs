@@ -6,14 +6,13 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service for leases and claims. Only the leader executes it. Thread-safe.</summary>
-internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
+internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDisposable
 {
     // A host has two writes in flight. Without a limit, one caller could fill the queue of the writer.
     private const int MaxCallsOfCaller = 16;
@@ -23,52 +22,37 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     private readonly Dictionary<string, int> _calls = new(StringComparer.Ordinal);
     private readonly Queue<System.Action> _delayed = new();
     private readonly CallOrder _order = new();
-    private readonly LeaderMachineRunner _runner;
+    private readonly LeaderLoop _loop;
     private readonly PendingWrites _pending;
-    private readonly StoreWriter _writer;
+    private readonly FeatureContext _feature;
     private readonly LeaseRenewals _leases;
-    private readonly ManagerStatusList _managers;
+    private readonly ILogger _logger;
     private readonly Func<CancellationToken, Task<StoreView>> _read;
     private Task _lastWrite = Task.CompletedTask;
 
     public ClaimService(
-        StoreWriter writer,
+        FeatureContext feature,
         LeaseRenewals leases,
-        ManagerStatusList managers,
         Mailbox mailbox,
         Func<CancellationToken, Task<StoreView>> read,
         ILogger logger
     )
     {
-        _writer = writer;
-        Submit = writer.SubmitAsync;
+        _feature = feature;
         _leases = leases;
-        _managers = managers;
+        _logger = logger;
         _read = read;
         _pending = new PendingWrites(mailbox.Time);
-        _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger, output =>
-        {
-            if (output is ClaimStreamsMachine.JobFailed failed)
-            {
-                LogFailure(logger, failed.Claim);
-            }
-            else
-            {
-                SubmitDelayed();
-            }
-        });
+        _loop = new LeaderLoop(feature, mailbox, _streams, ExecuteOutputs);
     }
 
-    /// <summary>Gets the function that runs transactions. Default: the writer's, without admission.</summary>
-    public Func<string, Action<IStoreTransaction>, CancellationToken, Task> Submit { get; init; }
+    public void Start() => _loop.Start();
 
-    public void Start() => _runner.Start();
-
-    public ValueTask DisposeAsync() => _runner.DisposeAsync();
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     public override async Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context)
     {
-        RenewLeaseResponse response = await _leases.RenewAsync(request, context.GetCaller(), context.CancellationToken);
+        RenewLeaseResponse response = await _leases.RenewAsync(request, FeatureCaller.From(context), context.CancellationToken);
         response.AssignedIndex = _streams.GetAssignedIndex(request.LeaseId);
         response.IsBusy = _pending.IsBusy;
         return response;
@@ -76,29 +60,29 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
 
     public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
     {
-        string nodeId = context.GetCaller().NodeId;
-        return _runner.ServeAsync(responseStream, (stream, _) => _streams.Open(stream, request.LeaseId, nodeId), context.CancellationToken);
+        string nodeId = FeatureCaller.From(context).NodeId;
+        return _loop.Mailbox.RunAsync(() => ServeAsync(request.LeaseId, nodeId, responseStream, context.CancellationToken));
     }
 
     public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
     {
-        using CallSlot slot = Enter($"write {context.GetCaller().NodeId}");
+        using CallSlot slot = Enter($"write {FeatureCaller.From(context).NodeId}");
         return await _pending.TrackAsync(() => WriteAsync(request, context));
     }
 
     private async Task<ClaimResults> WriteAsync(ClaimCommands request, ServerCallContext context)
     {
-        ICallerIdentity caller = context.GetCaller();
+        FeatureCaller caller = FeatureCaller.From(context);
         if (request.Commands.Count == 0)
         {
-            _runner.Mailbox.Post(SubmitDelayed);
+            _loop.Mailbox.Post(SubmitDelayed);
             return new ClaimResults();
         }
 
-        ulong term = _writer.LeadingTerm;
+        ulong term = _feature.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;
-        await _runner.Mailbox.RunAsync(async () =>
+        await _loop.Mailbox.RunAsync(async () =>
         {
             await (
                 _streams.CanDelay(request.Commands)
@@ -125,33 +109,34 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         {
             if (request.Sequence is { } sequence)
             {
-                _order.Accept(sequence, caller.NodeId, _writer.LeadingTerm, claims.Store);
+                _order.Accept(sequence, caller.NodeId, _feature.LeadingTerm, claims.Store);
             }
 
-            var batch = new ClaimCommandBatch(claims, caller, _managers);
-            if (Receipts.Find<ClaimResults>(claims.Store, context) is { } earlier)
+            var batch = new ClaimCommandBatch(claims, caller, _feature.Managers);
+            bool isRetry = true;
+            ClaimResults? receipt = _feature.WriteOnce<ClaimResults>(claims.Store, context, () =>
+            {
+                isRetry = false;
+                results = request.Sequence is { SessionId: not 0 }
+                    ? HostSessions.Execute(claims, batch, request, caller.NodeId)
+                    : batch.ExecuteAll(request.Commands);
+                hasWrites = claims.HasWrites;
+                return hasWrites && request.Sequence is null
+                    ? new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } }
+                    : null;
+            });
+            if (isRetry)
             {
                 // A receipt has no complete claims, so reads that shared the call run again.
                 results = new ClaimResults
                 {
                     Results =
                     {
-                        request.Commands.Zip(earlier.Results, (command, result) =>
+                        request.Commands.Zip(receipt!.Results, (command, result) =>
                             command.ActionCase == Action.Get && !claims.IsFull ? batch.Execute(command) : result
                         ),
                     },
                 };
-                return;
-            }
-
-            results = request.Sequence is { SessionId: not 0 }
-                ? HostSessions.Execute(claims, batch, request, caller.NodeId)
-                : batch.ExecuteAll(request.Commands);
-            hasWrites = claims.HasWrites;
-            if (hasWrites && request.Sequence is null)
-            {
-                var receipt = new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } };
-                Receipts.Add(AdmittedTransaction.Unwrap(claims.Store), context, receipt);
             }
         }
     }
@@ -162,9 +147,9 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         ServerCallContext context
     )
     {
-        using CallSlot slot = Enter($"list {context.GetCaller().NodeId}");
+        using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
         StoreView state = await _read(context.CancellationToken);
-        await _runner.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
+        await _loop.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
     }
 
     public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
@@ -173,7 +158,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         var response = new ListWorkResponse
         {
             Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
-            Problems = { WorkProblems.Find(state, _managers.Members) },
+            Problems = { WorkProblems.Find(state, _feature.Managers.Members) },
         };
         foreach (WorkStatus work in response.Work.Where(static work => work.Schedules > 0))
         {
@@ -192,8 +177,8 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
 
     public override async Task<ListSchedulesResponse> ListSchedules(ListSchedulesRequest request, ServerCallContext context)
     {
-        LabelValues.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
-        using CallSlot slot = Enter($"list {context.GetCaller().NodeId}");
+        ClaimErrors.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
         StoreView state = await _read(context.CancellationToken);
         string after = ClaimRecords.GetScheduleId(request.After);
         IEnumerable<JobSchedule> schedules = state
@@ -207,7 +192,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     }
 
     /// <summary>Adds to copies of claims what only this service knows.</summary>
-    public Task ExplainAsync(IEnumerable<Claim> claims) => _runner.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
+    public Task ExplainAsync(IEnumerable<Claim> claims) => _loop.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
 
     private static void LogFailure(ILogger logger, Claim claim)
     {
@@ -236,7 +221,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     )]
     private static partial void JobFailed(ILogger logger, string job, string reason);
 
-    private void UpdateStreams(ClaimCommand command, Claim? read, ICallerIdentity caller)
+    private void UpdateStreams(ClaimCommand command, Claim? read, FeatureCaller caller)
     {
         if (command.ActionCase == Action.Progress)
         {
@@ -247,7 +232,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             _streams.Explain(read);
             if (command.ActionCase == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
             {
-                _runner.Step(_ => _streams.Watch(caller.NodeId, read));
+                _loop.TryStep(_ => _streams.Watch(caller.NodeId, read));
             }
         }
     }
@@ -260,7 +245,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     )
     {
         WorkStatus? work = ClaimRecords.FindWork(state, request.Work);
-        DateTimeOffset now = _runner.Mailbox.Time.GetUtcNow();
+        DateTimeOffset now = _loop.Mailbox.Time.GetUtcNow();
         int left = request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit);
         string after = ClaimIds.Of(request.Work, request.After);
         IEnumerable<Resource> all = state
@@ -282,7 +267,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             }
 
             // A search in a long queue takes seconds. Writes need the mailbox meanwhile.
-            await _runner.Mailbox.InvokeAsync(static () => true);
+            await _loop.Mailbox.InvokeAsync(static () => true);
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -310,7 +295,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         var submitted = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         _delayed.Enqueue(() => submitted.SetResult(SubmitNowAsync(execute, cancellationToken)));
         Task write;
-        using (_runner.Mailbox.Time.CreateTimer(_ => _runner.Mailbox.Post(SubmitDelayed), null, MaxReportDelay, Timeout.InfiniteTimeSpan))
+        using (_loop.Mailbox.Time.CreateTimer(_ => _loop.Mailbox.Post(SubmitDelayed), null, MaxReportDelay, Timeout.InfiniteTimeSpan))
         {
             write = await submitted.Task;
         }
@@ -327,7 +312,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     }
 
     private async Task SubmitNowAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken) =>
-        await Submit("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
+        await _feature.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
 
     /// <summary>Counts a call until the result is disposed.</summary>
     /// <exception cref="SwarmException">The caller has too many calls.</exception>

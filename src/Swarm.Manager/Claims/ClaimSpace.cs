@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
@@ -50,6 +51,9 @@ internal static class ClaimSpace
 
     /// <summary>Gets whether a manager with this space can keep claims of a size.</summary>
     public static bool CanHold(this MemoryBudget budget, long bytes) => !budget.IsLimitedByMemory || bytes <= GetMax(budget.Bytes);
+
+    /// <summary>Formats a size, for example "1.5 MiB".</summary>
+    public static string Format(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{(double)bytes / Mebibyte:0.#} MiB");
 
     private static long GetMax(long size) => size / 4 * 5;
 }

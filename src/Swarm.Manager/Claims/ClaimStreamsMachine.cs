@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// Sends each host its committed claims, and the owners of its keyed work. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>A stream remembers only which ids have changed, and has one message in flight. So a slow host gets fewer and larger messages.</remarks>
-internal sealed class ClaimStreamsMachine : ILeaderMachine
+internal sealed class ClaimStreamsMachine : IClaimMachine
 {
     // A new leader that reads a long queue at once would keep a thread for seconds, and could lose its leadership.
     private const int MaxLoadsPerStep = 2_000;
@@ -33,11 +33,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private int _heldWithFollowers;
     private volatile IEnumerator<Resource>? _unloaded;
 
-    public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
-
     public DateTimeOffset? NextTimer => _unloaded is null ? null : DateTimeOffset.MinValue;
 
-    public MachineOutputs Outputs { get; } = new();
+    public Queue<Output> Outputs { get; } = new();
 
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
@@ -123,7 +121,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     /// <exception cref="SwarmException">This manager is not the leader, or the node has no such lease.</exception>
     public void Open(long number, string leaseId, string nodeId)
     {
-        HostLease? lease = ClaimRecords.FindLease(_view ?? throw LeaderErrors.NotLeader(), leaseId);
+        HostLease? lease = ClaimRecords.FindLease(_view ?? throw ClaimErrors.NotLeader(), leaseId);
         if (lease is null || lease.NodeId != nodeId)
         {
             throw new SwarmException(SwarmErrorCode.NotFound, "this node has no such lease. Create a new lease");
@@ -158,7 +156,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             if (ClaimRecords.FindClaim(_view!, claimId) is { } current && IsOpen(current) && current.Failures <= read.Failures)
             {
                 stream.Watched.Add(claimId);
-                Outputs.Add(new WaitBegan());
+                Outputs.Enqueue(new WaitBegan());
             }
             else
             {
@@ -190,7 +188,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
                 if (claim is { IsFailedByLeader: true } && ClaimRecords.ReadClaim(change.Old as Resource) is { IsFailedByLeader: false })
                 {
-                    Outputs.Add(new JobFailed(claim));
+                    Outputs.Enqueue(new JobFailed(claim));
                 }
             }
             else if (ClaimRecords.ReadWork(change.Subject as Resource) is { } work)
@@ -228,7 +226,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         SendAll();
     }
 
-    public void OnDrained(long stream, DateTimeOffset now)
+    public void OnDrained(long stream)
     {
         if (_byNumber.TryGetValue(stream, out HostStream? host))
         {
@@ -237,7 +235,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
-    public void OnStreamClosed(long stream, DateTimeOffset now)
+    public void OnStreamClosed(long stream)
     {
         if (_byNumber.Remove(stream, out HostStream? host))
         {
@@ -262,7 +260,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
         else if (_workWithWaiters.Add(work.Work))
         {
-            Outputs.Add(new WaitBegan());
+            Outputs.Enqueue(new WaitBegan());
         }
     }
 
@@ -282,7 +280,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         {
             NodeId = node.Id,
             Hostname = node.Description?.Hostname ?? "",
-            Address = AdvertisedAddress.Get(node),
+            Address = node.GetAdvertisedAddress(),
             Web = _newestOfNode.GetValueOrDefault(node.Id)?.Web,
         };
 
@@ -291,7 +289,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         if (_byLease.Remove(leaseId, out HostStream? stream))
         {
             _byNumber.Remove(stream.Number);
-            Outputs.Close(stream.Number, LeaderErrors.MustDisconnect());
+            Outputs.Enqueue(new StreamWrite(stream.Number, Message: null));
         }
     }
 
@@ -421,7 +419,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         message.IsComplete = !stream.IsComplete && stream.Changes == 0;
         stream.IsComplete |= message.IsComplete;
         stream.IsSending = true;
-        Outputs.Send(stream.Number, message);
+        Outputs.Enqueue(new StreamWrite(stream.Number, message));
     }
 
     private void AddClaims(HostStream stream, ClaimChanges message)
@@ -460,11 +458,16 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
+    public abstract record Output;
+
+    /// <summary>Send a message and then call <see cref="OnDrained"/>, or disconnect the host if the message is null.</summary>
+    public sealed record StreamWrite(long Stream, ClaimChanges? Message) : Output;
+
     /// <summary>Log that the leader has let a job fail.</summary>
-    public sealed record JobFailed(Claim Claim) : MachineOutput;
+    public sealed record JobFailed(Claim Claim) : Output;
 
     /// <summary>Delay no report any longer.</summary>
-    public sealed record WaitBegan : MachineOutput;
+    public sealed record WaitBegan : Output;
 
     private sealed class HostStream(long number, HostLease lease)
     {

@@ -3,7 +3,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -57,12 +56,12 @@ internal static class HostSessions
     /// <exception cref="SwarmException">The call is malformed, or its session has expired.</exception>
     public static ClaimResults Execute(ClaimTransaction claims, ClaimCommandBatch batch, ClaimCommands call, string nodeId)
     {
-        LabelValues.Require(call.Sequence.CommandNumbers.Count == call.Commands.Count, "each command needs exactly one number");
+        ClaimErrors.Require(call.Sequence.CommandNumbers.Count == call.Commands.Count, "each command needs exactly one number");
         if (ClaimRecords.FindSession(claims.Store, call.Sequence.SessionId) is not { } session || session.NodeId != nodeId)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host's session has expired")
             {
-                Reason = RetryProtocol.SessionExpiredReason,
+                Reason = FeatureContext.SessionExpiredReason,
             };
         }
 

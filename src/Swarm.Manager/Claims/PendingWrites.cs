@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
@@ -59,5 +58,5 @@ internal sealed class PendingWrites(TimeProvider time)
         error
             is OperationCanceledException
                 or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.Aborted }
-                or SwarmException { Reason: RetryProtocol.SessionExpiredReason };
+                or SwarmException { Reason: FeatureContext.SessionExpiredReason };
 }

@@ -73,19 +73,19 @@ public static class WorkProblems
 
         long used = ClaimRecords.GetUsed(counters, rules);
         string text =
-            $"{(work.Schedules > 1 ? $"{work.Schedules} schedules, " : "")}{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {MemoryBudget.Format(work.Bytes)} "
-            + $"of {MemoryBudget.Format(space.GetLimit(rules.Kind, work.Bytes, used))}";
+            $"{(work.Schedules > 1 ? $"{work.Schedules} schedules, " : "")}{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
+            + $"of {ClaimSpace.Format(space.GetLimit(rules.Kind, work.Bytes, used))}";
         WorkStatus? other = ClaimRecords
             .GetAllWork(state)
             .Where(other => other.Work != work.Work && ClaimRules.Of(other.Work) == rules)
             .MaxBy(static other => other.Bytes);
         if (other?.Bytes > space.GetPool(rules.Kind) / 10)
         {
-            text += $", and {ClaimIds.Describe(other.Work)} uses {MemoryBudget.Format(other.Bytes)}";
+            text += $", and {ClaimIds.Describe(other.Work)} uses {ClaimSpace.Format(other.Bytes)}";
         }
 
         return space is { IsLimitedByMemory: true, Memory: { } memory }
-            ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {MemoryBudget.Format(memory)}"
+            ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
             : $"{text}. {advice}";
     }
 

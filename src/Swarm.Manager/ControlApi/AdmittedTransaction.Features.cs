@@ -10,15 +10,14 @@ namespace Swarm.Manager;
 // A feature writes its own kinds directly. Every job takes this path several times, so it copies nothing.
 internal sealed partial class AdmittedTransaction
 {
-    private readonly List<string> _ownKinds = [];
+    // A feature cannot update or remove these definitions, so they stay valid for the whole transaction.
+    private readonly List<Extension> _ownKinds = [];
 
     // An update usually follows a read, and a second read would unpack the resource again.
     private Resource? _lastRead;
 
-    private IStoreTransaction Inner => tx;
-
     /// <summary>Gets the underlying transaction, for records that the manager itself keeps about a call.</summary>
-    public static IStoreTransaction Unwrap(IStoreTransaction transaction) => (transaction as AdmittedTransaction)?.Inner ?? transaction;
+    public IStoreTransaction? UnwrapFor(ManagerFeature feature) => feature == owner ? tx : null;
 
     private bool TryCreateOwn(IStoreObject o)
     {
@@ -47,20 +46,33 @@ internal sealed partial class AdmittedTransaction
     private bool OwnsStored(string id) =>
         owner is not null && (_lastRead?.Id == id ? _lastRead : tx.Get<Resource>(id)) is { } stored && Owns(stored.Kind);
 
+    private Extension? FindOwnKind(string kind)
+    {
+        foreach (Extension definition in _ownKinds)
+        {
+            if (definition.Annotations.Name == kind)
+            {
+                return definition;
+            }
+        }
+
+        return null;
+    }
+
     // The first check for a kind also stores its definition.
     private bool Owns(string kind)
     {
-        if (_ownKinds.Contains(kind))
+        if (FindOwnKind(kind) is not null)
         {
             return true;
         }
 
-        if (owner is null || !admission.Kinds.TryDefine(tx, kind, owner))
+        if (owner is null || admission.Kinds.Define(tx, kind, owner) is not { } definition)
         {
             return false;
         }
 
-        _ownKinds.Add(kind);
+        _ownKinds.Add(definition);
         return true;
     }
 }

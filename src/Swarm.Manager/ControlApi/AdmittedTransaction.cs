@@ -18,8 +18,8 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
         IIdGenerator
 {
     // Ids become file names on nodes, and the managers reserve some for their own records, so callers cannot choose them.
-    private readonly HashSet<string> _unusedIds = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _writtenServices = new(StringComparer.Ordinal);
+    private HashSet<string>? _unusedIds;
+    private HashSet<string>? _writtenServices;
 
     public IIdGenerator Ids => this;
 
@@ -29,10 +29,15 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     /// </summary>
     public bool ReusesSpecVersion { get; private set; }
 
+    // Created on demand, because a feature's writes to its own kinds need neither set.
+    private HashSet<string> UnusedIds => _unusedIds ??= new(StringComparer.Ordinal);
+
+    private HashSet<string> WrittenServices => _writtenServices ??= new(StringComparer.Ordinal);
+
     public string NewId()
     {
         string id = tx.Ids.NewId();
-        _unusedIds.Add(id);
+        UnusedIds.Add(id);
         return id;
     }
 
@@ -45,14 +50,14 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
             return;
         }
 
-        ControlRules.WriteId.Require(_unusedIds.Remove(o.Id), o.Id, NounOf(o));
+        ControlRules.WriteId.Require(UnusedIds.Remove(o.Id), o.Id, NounOf(o));
         switch (o)
         {
             case Service service:
                 RequireNoOtherFields(o, new Service { Id = o.Id, Spec = service.Spec });
                 SpecValidator.Validate(service.Spec);
                 admission.Write(tx, new SpecRequest(SpecCause.Create, new Service(), service.Spec.Clone()) { NewId = o.Id });
-                _writtenServices.Add(o.Id);
+                WrittenServices.Add(o.Id);
                 break;
             case Network network:
                 RequireNoOtherFields(o, new Network { Id = o.Id, Spec = network.Spec });
@@ -220,7 +225,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     {
         SpecValidator.Validate(spec);
         admission.Write(tx, new SpecRequest(SpecCause.Update, stored, spec));
-        ReusesSpecVersion |= _writtenServices.Add(stored.Id) && stored.SpecVersion?.Index == tx.EntryIndex;
+        ReusesSpecVersion |= WrittenServices.Add(stored.Id) && stored.SpecVersion?.Index == tx.EntryIndex;
     }
 
     private void UpdateNode(Node stored, NodeSpec spec)

@@ -27,6 +27,9 @@ internal sealed class CopyingTransaction : CopyingReader, IStoreTransaction
     public static IStoreTransaction For(IStoreTransaction tx, ManagerFeature? owner) =>
         owner is { CopiesObjects: false } ? tx : new CopyingTransaction(tx);
 
+    /// <summary>Undoes <see cref="For"/>.</summary>
+    public static IStoreTransaction Unwrap(IStoreTransaction tx) => (tx as CopyingTransaction)?._tx ?? tx;
+
     public void Create<T>(T o)
         where T : class, IStoreObject => _tx.Create(CopyForWrite(o));
 

@@ -114,11 +114,13 @@ internal sealed class IsolatedController : IController, IDisposable
             return false;
         }
 
-        var isolated = new IsolatedContext(context, _admission, _timers, _owner)
+        var isolated = new IsolatedContext(context, _admission, _timers, _owner);
+        if (context.DueTimers.Count > 0)
         {
-            DueTimers = [.. context.DueTimers.Where(_timers.Contains)],
-        };
-        _timers.ExceptWith(isolated.DueTimers);
+            isolated.DueTimers = [.. context.DueTimers.Where(_timers.Contains)];
+            _timers.ExceptWith(isolated.DueTimers);
+        }
+
         bool isBusy = false;
         try
         {

@@ -83,9 +83,6 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// </summary>
     public CancellationToken Leading => _leading.Token;
 
-    /// <summary>The leadership term of the state machine. 0 if it does not lead. Read this property in the mailbox.</summary>
-    public ulong Term => _term;
-
     /// <summary>True after the runner has stopped. Read this property in the mailbox.</summary>
     public bool IsStopped => _stopped;
 

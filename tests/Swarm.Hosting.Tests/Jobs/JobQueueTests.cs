@@ -63,9 +63,9 @@ public sealed class JobQueueTests : IDisposable
         streams.StartLeading(_world.State, _world.Loop.Now);
         streams.Open(1, key.LeaseId, key.NodeId);
         streams.OnTimer(_world.Loop.Now);
-        Assert.Empty(streams.Outputs.Take());
+        Assert.Empty(streams.Outputs);
         streams.OnTimer(_world.Loop.Now);
-        Assert.Single(streams.Outputs.Take());
+        Assert.Single(streams.Outputs);
 
         _world.Leader.Node.Life.Consensus!.StepDown();
         _world.RunFor(10);

@@ -251,7 +251,7 @@ public sealed class ScheduleTests : IDisposable
     [InlineData("0 1 2 * * ?", "2026-03-08T08:00:00Z", "2026-03-09T07:01:00Z")]
     public void SixFields_AtAChangeOfSummerTime_HaveOneNextTime(string cron, string after, string expected)
     {
-        Assert.True(CronRule.TryCreateForJobs(cron, "America/Chicago", default, out CronRule? rule, out _));
+        Assert.True(CronRule.TryParse(cron, "America/Chicago", default, out CronRule? rule, out _));
 
         Assert.Equal(
             DateTimeOffset.Parse(expected, CultureInfo.InvariantCulture),

@@ -56,6 +56,56 @@ public sealed class FeatureApiTests
     }
 
     [Fact]
+    public void WriteOnce_RetriedOnANewLeader_ReturnsTheFirstResult()
+    {
+        using NoteWorld world = new NoteWorld().With("first").With("second");
+        Assert.Equal("a", Add("a", "one"));
+
+        world.HandOver(world.Machines[1]);
+
+        Assert.Equal("a", Add("b", "one"));
+        Assert.Null(world.State.Get<Resource>("b"));
+        Assert.Equal("b", Add("b", "two"));
+
+        string Add(string name, string key)
+        {
+            var options = new CallOptions(new Metadata { { "swarm-idempotency-key", key } });
+            return world.Call(() => world.Leader.Node.Client.Invoker.AsyncUnaryCall(NoteFeature.Add, null, options, name));
+        }
+    }
+
+    [Fact]
+    public void FeatureCaller_ForwardedCall_IsTheOriginalCaller()
+    {
+        using NoteWorld world = new NoteWorld().With("leader").With("follower");
+
+        world.Add("note", world.Connect(world.Machines[1]));
+
+        FeatureCaller caller = world.Leader.Node.Manager!.FindFeature<NoteFeature>()!.LastCaller!;
+        Assert.Equal((CallerRole.Client, false), (caller.Role, caller.IsLocal));
+        Assert.NotEmpty(caller.NodeId);
+        Assert.Null(world.State.Get<Api.Objects.Node>(caller.NodeId));
+    }
+
+    [Fact]
+    public void OnLeadershipChanged_CallbackThrows_StillReportsEveryTerm()
+    {
+        using NoteWorld world = new NoteWorld().With("first").With("second");
+        List<ulong> terms = [];
+        world.Leader.Node.Manager!.FindFeature<NoteFeature>()!.OnTerm = term =>
+        {
+            terms.Add(term);
+            throw new FormatException("bad term");
+        };
+
+        world.HandOver(world.Machines[1]);
+        world.HandOver(world.Machines[0]);
+
+        Assert.Equal([0UL, world.Context.LeadingTerm], terms);
+        AssertDegraded(world.Leader, "feature 'notes': leadership callback failed");
+    }
+
+    [Fact]
     public void Writes_OutsideTheFeaturesKinds_FollowTheApiRules()
     {
         using NoteWorld world = new NoteWorld().With("leader");

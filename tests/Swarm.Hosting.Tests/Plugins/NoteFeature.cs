@@ -23,6 +23,10 @@ internal sealed class NoteFeature : ManagerFeature
 
     public FeatureContext Context { get; private set; } = null!;
 
+    public FeatureCaller? LastCaller { get; private set; }
+
+    public Action<ulong>? OnTerm { get; set; }
+
     public override string Name => "notes";
 
     public override IReadOnlyList<string> ResourceKinds => [Kind, DraftKind];
@@ -49,14 +53,23 @@ internal sealed class NoteFeature : ManagerFeature
     public override void Configure(FeatureContext context)
     {
         Context = context;
+        context.OnLeadershipChanged(term => OnTerm?.Invoke(term));
         context.AddService(ServerServiceDefinition.CreateBuilder().AddMethod(Add, AddAsync).AddMethod(Undeclared, AddAsync).Build());
     }
 
     private async Task<string> AddAsync(string name, ServerCallContext call)
     {
         ArgumentOutOfRangeException.ThrowIfEqual(name, "handler-bug");
-        await Context.SubmitAsync("add", tx => tx.Create(Create(name, name == "draft" ? DraftKind : Kind)), call.CancellationToken);
-        return name;
+        LastCaller = FeatureCaller.From(call);
+        StringValue? result = null;
+        await Context.SubmitAsync("add", tx => result = Context.WriteOnce(tx, call, () => Write(tx)), call.CancellationToken);
+        return result!.Value;
+
+        StringValue Write(IStoreTransaction tx)
+        {
+            tx.Create(Create(name, name == "draft" ? DraftKind : Kind));
+            return new StringValue { Value = name };
+        }
     }
 
     private sealed class Filler : IController

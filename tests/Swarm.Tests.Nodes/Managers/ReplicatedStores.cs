@@ -220,8 +220,9 @@ internal sealed class ReplicatedStores
                 Host.Create("store"),
                 group.Loop.Seed
             );
-            var leases = new LeaseRenewals(Writer, new(), Host.Create("leases"), Proposer.ConfirmLeadershipAsync, NullLogger.Instance);
-            var claims = new ClaimService(Writer, leases, new(), Host.Create("claims"), Proposer.ReadAsync, NullLogger.Instance);
+            FeatureContext jobs = JobFeatureContext.Create(Writer);
+            var leases = new LeaseRenewals(jobs, Host.Create("leases"), Proposer.ConfirmLeadershipAsync, NullLogger.Instance);
+            var claims = new ClaimService(jobs, leases, Host.Create("claims"), Proposer.ReadAsync, NullLogger.Instance);
             Group = new ManagerMembership(
                 Writer,
                 Node,

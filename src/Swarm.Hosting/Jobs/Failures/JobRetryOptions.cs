@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
@@ -40,7 +41,10 @@ public sealed class JobRetryOptions
     internal TimeSpan GetDelay(int retry, long seed)
     {
         TimeSpan delay = Delays.Count > 0 ? Delays[Math.Min(retry, Delays.Count) - 1] : ExponentialBackoff.GetDelay(Delay, MaxDelay, retry);
-        return UseJitter ? delay * (1 - Jitter + (2 * Jitter * new SeededRandom((ulong)seed).NextDouble())) : delay;
+
+        // Hashing spreads out consecutive seeds, and keeps simulations reproducible.
+        double fraction = (double)BitConverter.ToUInt32(SHA256.HashData(BitConverter.GetBytes(seed)), 0) / uint.MaxValue;
+        return UseJitter ? delay * (1 - Jitter + (2 * Jitter * fraction)) : delay;
     }
 
     internal JobRetryOptions Copy()

@@ -45,7 +45,7 @@ public sealed record JobScheduleOptions
         };
         if (
             error is not null
-            || !CronRule.TryCreateForJobs(ClaimArguments.CheckKey(cron), ClaimArguments.CheckKey(TimeZone), default, out _, out error)
+            || !CronRule.TryParse(ClaimArguments.CheckKey(cron), ClaimArguments.CheckKey(TimeZone), default, out _, out error)
         )
         {
             throw new ArgumentException($"The schedule '{id}' is not valid: {error}.");

@@ -389,7 +389,7 @@ internal sealed partial class ClaimController : IController
         while (
             work.Ready.Count + work.Suspects.Count > 0
             && !LacksSpace(context, work)
-            && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context.Random) is { Count: > 0 } plan
+            && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context) is { Count: > 0 } plan
         )
         {
             if (!context.TryUpdateClaims(claims => Grant(claims, plan)))

@@ -128,9 +128,9 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         claim.State switch
         {
             State.Waiting when claim.Job is { RunAtMs: > 0 } job => DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
-            State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
-            State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
-            State.Failed => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
+            State.Waiting when claim.DelayMs > 0 => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
+            State.Succeeded or State.Cancelled => since.AddClamped(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
+            State.Failed => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
             _ => null,
         };
 

@@ -236,7 +236,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
         {
             // The clock of the former leader can have been behind.
-            DateTimeOffset timeout = GetStart(batch.SinceMs).After(ClaimLimits.MaxOpenBatchTime);
+            DateTimeOffset timeout = GetStart(batch.SinceMs).AddClamped(ClaimLimits.MaxOpenBatchTime);
             timeout = timeout > time.Since + MinOpenBatchTime ? timeout : time.Since + MinOpenBatchTime;
             DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : timeout;
             return new RecordEntry.Batch(resource.Id, GetChangedWork(batch.Work), bytes) { Due = batch.Open == 0 ? end : null };
@@ -248,7 +248,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
             // The stored time is rounded down to a millisecond. And the clock of the former leader can have been behind.
             var period = TimeSpan.FromMilliseconds(use.PeriodMs + 1);
-            DateTimeOffset byStamp = GetStart(use.SinceMs).After(period);
+            DateTimeOffset byStamp = GetStart(use.SinceMs).AddClamped(period);
             DateTimeOffset earliest = time.Since + (period < MaxClockSkew ? period : MaxClockSkew);
             return new RecordEntry.RateUse(resource.Id, GetChangedWork(use.Work), bytes, use.HasPartition ? use.Partition : null, use.Count)
             {

@@ -31,12 +31,12 @@ internal static class ClaimPlacement
     /// <summary>Gives the first claims of the queue to the hosts with the lowest load.</summary>
     /// <param name="hosts">All hosts.</param>
     /// <param name="suspects">The rules for suspects. Null if the work has none.</param>
-    /// <param name="random">Selects between equal hosts.</param>
+    /// <param name="context">Breaks ties between equal hosts.</param>
     public static List<(ClaimEntry Claim, HostIndex Host)> Plan(
         WorkIndex work,
         IEnumerable<HostIndex> hosts,
         SuspectPlacement? suspects,
-        SeededRandom random
+        IControllerContext context
     )
     {
         List<HostIndex> candidates = GetCandidates(work, hosts);
@@ -46,7 +46,7 @@ internal static class ClaimPlacement
         long room = Math.Min(Math.Min(free, work.Ready.Room), ClaimLimits.MaxBatch);
 
         // Otherwise the first host would run all jobs of a quiet queue.
-        int first = candidates.Count == 0 ? 0 : random.Next(candidates.Count);
+        int first = candidates.Count == 0 ? 0 : context.NextRandom(candidates.Count);
         var plan = new List<(ClaimEntry Claim, HostIndex Host)>();
 
         // The suspects have a plan of their own. So the limits of partitions need not count both kinds.

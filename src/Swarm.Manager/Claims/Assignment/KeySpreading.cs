@@ -13,10 +13,16 @@ internal sealed class KeySpreading
 {
     private const int MaxMovesInFlight = 200;
 
+    // Each move doubles a node's cooldown, up to about 21 minutes, so that keys do not follow a flapping node.
+    private const int MaxDoublings = 7;
+
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ForgetMovesAfter = TimeSpan.FromHours(1);
+
     // After this time, keys that have not stopped no longer delay other moves.
     private static readonly TimeSpan MaxMoveTime = TimeSpan.FromSeconds(30);
 
-    private readonly MoveDelays _delays = new();
+    private readonly Dictionary<string, Cooldown> _cooldowns = new(StringComparer.Ordinal);
     private readonly Queue<ClaimEntry> _planned = new();
     private readonly HashSet<string> _inFlight = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _newNodes = new(StringComparer.Ordinal);
@@ -31,7 +37,7 @@ internal sealed class KeySpreading
 
     public void OnHostAdded(string nodeId) => _newNodes.Add(nodeId);
 
-    public void OnNodeRemoved(string nodeId) => _delays.Remove(nodeId);
+    public void OnNodeRemoved(string nodeId) => _cooldowns.Remove(nodeId);
 
     public void OnKeyChanged(ClaimEntry old, ClaimEntry? entry)
     {
@@ -54,7 +60,7 @@ internal sealed class KeySpreading
         if (_planned.Count == 0 && _roundAt <= now)
         {
             // A host that has failed again and again gets its keys in a later round.
-            _roundAt = _delays.GetNextEnd(now);
+            _roundAt = _cooldowns.Values.Where(c => c.End > now).Min(static c => (DateTimeOffset?)c.End);
             Plan(work, hosts, now);
         }
 
@@ -77,17 +83,17 @@ internal sealed class KeySpreading
     {
         foreach (string nodeId in _newNodes)
         {
-            _delays.Start(nodeId, now);
+            StartCooldown(nodeId, now);
         }
 
         if (_hostsChanged)
         {
             _planned.Clear();
-            _roundAt = hasHosts ? now + MoveDelays.First : null;
+            _roundAt = hasHosts ? now + SettleTime : null;
         }
         else if (_keysChanged)
         {
-            _roundAt ??= now + MoveDelays.First;
+            _roundAt ??= now + SettleTime;
         }
 
         _newNodes.Clear();
@@ -126,8 +132,18 @@ internal sealed class KeySpreading
 
         foreach (string nodeId in receivers)
         {
-            _delays.Start(nodeId, now, hasMoved: true);
+            _cooldowns[nodeId] = new Cooldown(Math.Min(CountRecentMoves(nodeId, now) + 1, MaxDoublings), now);
+            StartCooldown(nodeId, now);
         }
+    }
+
+    private int CountRecentMoves(string nodeId, DateTimeOffset now) =>
+        _cooldowns.TryGetValue(nodeId, out Cooldown last) && now - last.LastMove < ForgetMovesAfter ? last.Moves : 0;
+
+    private void StartCooldown(string nodeId, DateTimeOffset now)
+    {
+        TimeSpan delay = ExponentialBackoff.GetDelay(SettleTime, TimeSpan.MaxValue, CountRecentMoves(nodeId, now) + 1);
+        _cooldowns[nodeId] = _cooldowns.GetValueOrDefault(nodeId) with { End = now + delay };
     }
 
     private HostIndex? FindSource(
@@ -143,7 +159,8 @@ internal sealed class KeySpreading
             return drained;
         }
 
-        if (!target.Node.AllowsMoves || target.Lease.Overload != Overload.None || _delays.IsWaiting(target.Lease.NodeId, now))
+        bool isCoolingDown = _cooldowns.GetValueOrDefault(target.Lease.NodeId).End > now;
+        if (!target.Node.AllowsMoves || target.Lease.Overload != Overload.None || isCoolingDown)
         {
             return null;
         }
@@ -152,4 +169,6 @@ internal sealed class KeySpreading
         HostIndex? fullest = sources.Where(static host => host.Node is { AllowsMoves: true, IsActive: true }).MaxBy(host => loads[host]);
         return fullest is not null && loads[fullest] - loads[target] >= 2 ? fullest : null;
     }
+
+    private readonly record struct Cooldown(int Moves, DateTimeOffset LastMove, DateTimeOffset End = default);
 }

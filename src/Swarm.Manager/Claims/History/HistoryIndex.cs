@@ -53,7 +53,7 @@ internal sealed class HistoryIndex
             _series.Add(prefix, series);
         }
 
-        var record = new Record(id, series, ClaimRecords.GetSize(current), written.After(GetLifetime(kind)));
+        var record = new Record(id, series, ClaimRecords.GetSize(current), written.AddClamped(GetLifetime(kind)));
         _records.Add(id, record);
         _byEnd.Add(record);
         series.Records.Add(record);

@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Cause = Swarm.Api.Ext.ListJobCausesResponse.Types.Cause;
 using Host = Swarm.Api.Ext.ListHostsResponse.Types.Host;
@@ -37,7 +36,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, search) =>
         {
             int max = request.ByHour ? ClaimLimits.MaxHistoryHours : ClaimLimits.MaxHistoryMinutes;
-            LabelValues.Require(request.Periods > 0 && request.Periods <= max, $"the number of periods must be from 1 to {max}");
+            ClaimErrors.Require(request.Periods > 0 && request.Periods <= max, $"the number of periods must be from 1 to {max}");
             Dictionary<string, WorkStatus> queues = SelectQueues(state, request.Work).ToDictionary(static queue => queue.Work);
             long now = Now.ToUnixTimeMilliseconds();
             JobReport report = await _index.ReadAsync(
@@ -60,7 +59,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, _) =>
         {
             RequireLimit(request.Limit);
-            LabelValues.Require(request.Offset <= MaxOffset, $"the offset can be at most {MaxOffset}. Search the text of the error");
+            ClaimErrors.Require(request.Offset <= MaxOffset, $"the offset can be at most {MaxOffset}. Search the text of the error");
             string[] queues = [.. SelectQueues(state, request.Work).Select(static queue => queue.Work)];
             ListJobCausesResponse response = await _index.ReadAsync((index, head) => ReadCauses(index, head, queues, request));
             foreach (Cause cause in response.Causes)
@@ -75,7 +74,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, search) =>
         {
             RequireLimit(request.Limit);
-            LabelValues.Require(Enum.IsDefined(request.List), "the leader does not know this list. Upgrade all managers");
+            ClaimErrors.Require(Enum.IsDefined(request.List), "the leader does not know this list. Upgrade all managers");
             WorkStatus queue = GetQueue(state, request.Work);
             ListJobsResponse response = await search.ListAsync(request, queue);
             await ExplainAsync(response.Jobs, queue);
@@ -85,7 +84,7 @@ internal sealed class JobHistoryService(
     public override Task<JobDetails> GetJob(GetJobRequest request, ServerCallContext context) => RunAsync(context, async (state, search) =>
         {
             WorkStatus queue = GetQueue(state, request.Work);
-            LabelValues.Require(ClaimIds.IsValidKey(request.Key), "the id of the job is not valid");
+            ClaimErrors.Require(ClaimIds.IsValidKey(request.Key), "the id of the job is not valid");
             Claim? stored = ClaimRecords.FindClaim(state, ClaimIds.Of(request.Work, request.Key));
             stored = stored is not null && (request.AddedMs == 0 || request.AddedMs == ClaimExplanation.GetAddedMs(stored)) ? stored : null;
             List<JobRun> runs = await search.FindRunsAsync(
@@ -95,7 +94,7 @@ internal sealed class JobHistoryService(
             );
             JobDetails details = Describe(state, request, stored, runs);
             await ExplainAsync([details.Job], queue);
-            if (context.GetCaller().Role == CallerRole.ReadOnlyClient)
+            if (FeatureCaller.From(context).Role == CallerRole.ReadOnlyClient)
             {
                 ClaimExplanation.RemoveData(details.Job);
                 details.HasData = false;
@@ -107,7 +106,7 @@ internal sealed class JobHistoryService(
     public override Task<ListMatchesResponse> ListMatches(ListMatchesRequest request, ServerCallContext context) =>
         RunAsync(context, async (_, search) =>
         {
-            LabelValues.Require(ClaimIds.IsValidKey(request.Text), $"the text must have 1 to {ClaimLimits.MaxKeyLength} characters");
+            ClaimErrors.Require(ClaimIds.IsValidKey(request.Text), $"the text must have 1 to {ClaimLimits.MaxKeyLength} characters");
             return new ListMatchesResponse { Matches = { await search.FindMatchesAsync(request.Text) } };
         });
 
@@ -123,7 +122,7 @@ internal sealed class JobHistoryService(
         );
 
     private static void RequireLimit(uint limit) =>
-        LabelValues.Require(limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        ClaimErrors.Require(limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
 
     private static WorkStatus GetQueue(StoreView state, string work) =>
         ClaimRules.Of(work).IsJob && ClaimRecords.FindWork(state, work) is { IsRemoved: false } queue
@@ -282,7 +281,7 @@ internal sealed class JobHistoryService(
 
     private async Task<T> RunAsync<T>(ServerCallContext context, Func<StoreView, JobSearch, Task<T>> run)
     {
-        using ClaimService.CallSlot slot = claims.Enter($"history {context.GetCaller().NodeId}");
+        using ClaimService.CallSlot slot = claims.Enter($"history {FeatureCaller.From(context).NodeId}");
         StoreView state = await read(context.CancellationToken);
         return await mailbox.RunAsync(() => run(state, new JobSearch(state, _index, mailbox, context.CancellationToken)));
     }

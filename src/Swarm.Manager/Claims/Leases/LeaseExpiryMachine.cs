@@ -8,22 +8,21 @@ namespace Swarm.Manager;
 
 /// <summary>Decides on the leader when the lease of a host ends. Deterministic state machine without clock or I/O. Not thread-safe.</summary>
 /// <remarks>The ends are only in memory, so a renewal writes nothing. The README of this feature explains why this is safe.</remarks>
-internal sealed class LeaseExpiryMachine : ILeaderMachine
+internal sealed class LeaseExpiryMachine : IClaimMachine
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     // The leases that can still be renewed.
     private readonly Dictionary<string, HostLease> _valid = new(StringComparer.Ordinal);
-    private readonly TimerQueue<string> _ends = new();
-    private readonly TimerQueue<string> _longEnds = new();
+    private readonly Dictionary<(string Id, bool IsLong), Expiry> _expiries = [];
+    private readonly SortedSet<Expiry> _byTime = new(Comparer<Expiry>.Create(Compare));
     private bool _isAlone;
     private bool _isLeading;
 
-    public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
+    public DateTimeOffset? NextTimer => _byTime.Min?.Due;
 
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_ends.Next, _longEnds.Next);
-
-    public MachineOutputs Outputs { get; } = new();
+    /// <summary>Gets the expirations that the adapter must store.</summary>
+    public Queue<Expiry> Expired { get; } = new();
 
     /// <summary>Gets the last lease that the process of this manager has renewed. It does not end while this node is the whole cluster.</summary>
     public string OwnLeaseId { get; private set; } = "";
@@ -44,8 +43,8 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
     {
         _isLeading = false;
         _valid.Clear();
-        _ends.Clear();
-        _longEnds.Clear();
+        _expiries.Clear();
+        _byTime.Clear();
     }
 
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
@@ -73,10 +72,10 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
             if (change.Action == ChangeAction.Remove || lease.HasEnded)
             {
                 _valid.Remove(lease.Id);
-                _ends.Set(lease.Id, null);
+                SetExpiry(lease.Id, isLong: false, null);
                 if (change.Action == ChangeAction.Remove || lease.HasLongEnded)
                 {
-                    _longEnds.Set(lease.Id, null);
+                    SetExpiry(lease.Id, isLong: true, null);
                 }
             }
             else if (change.Action == ChangeAction.Create)
@@ -92,8 +91,8 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
 
     public void OnTimer(DateTimeOffset now)
     {
-        EndDue(_ends, isLong: false, now);
-        EndDue(_longEnds, isLong: true, now);
+        EndDue(isLong: false, now);
+        EndDue(isLong: true, now);
     }
 
     /// <summary>Renews a lease.</summary>
@@ -110,10 +109,33 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
         return lease;
     }
 
-    private void EndDue(TimerQueue<string> ends, bool isLong, DateTimeOffset now)
+    private static int Compare(Expiry x, Expiry y)
     {
-        while (ends.TryTakeDue(now, out string? id))
+        int order = (x.Due, x.IsLong).CompareTo((y.Due, y.IsLong));
+        return order != 0 ? order : string.CompareOrdinal(x.Id, y.Id);
+    }
+
+    private void SetExpiry(string id, bool isLong, DateTimeOffset? due)
+    {
+        if (_expiries.Remove((id, isLong), out Expiry? previous))
         {
+            _byTime.Remove(previous);
+        }
+
+        if (due is { } time)
+        {
+            var expiry = new Expiry(id, isLong, time);
+            _expiries.Add((id, isLong), expiry);
+            _byTime.Add(expiry);
+        }
+    }
+
+    private void EndDue(bool isLong, DateTimeOffset now)
+    {
+        foreach (Expiry expiry in _byTime.TakeWhile(e => e.Due <= now).Where(e => e.IsLong == isLong).ToArray())
+        {
+            string id = expiry.Id;
+            SetExpiry(id, isLong, null);
             if (_isAlone && id == OwnLeaseId && _valid.TryGetValue(id, out HostLease? own))
             {
                 Extend(own, now);
@@ -121,10 +143,10 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
             }
 
             _valid.Remove(id);
-            Outputs.Add(new EndLease(id, isLong));
+            Expired.Enqueue(expiry);
 
             // The write can fail. Its commit cancels this timer.
-            ends.Set(id, now + RetryDelay);
+            SetExpiry(id, isLong, now + RetryDelay);
         }
     }
 
@@ -133,16 +155,16 @@ internal sealed class LeaseExpiryMachine : ILeaderMachine
         if (!lease.HasEnded)
         {
             _valid[lease.Id] = lease;
-            _ends.Set(lease.Id, now + TimeSpan.FromMilliseconds(lease.DurationMs));
+            SetExpiry(lease.Id, isLong: false, now + TimeSpan.FromMilliseconds(lease.DurationMs));
         }
 
         if (!lease.HasLongEnded)
         {
             uint longest = Math.Max(lease.DurationMs, lease.LongDurationMs);
-            _longEnds.Set(lease.Id, now + TimeSpan.FromMilliseconds(longest));
+            SetExpiry(lease.Id, isLong: true, now + TimeSpan.FromMilliseconds(longest));
         }
     }
 
-    /// <summary>Store that a lease has ended, perhaps also for its long claims.</summary>
-    public sealed record EndLease(string Id, bool IsLong) : MachineOutput;
+    /// <summary>When a lease expires for its ordinary claims, or for its long ones.</summary>
+    public sealed record Expiry(string Id, bool IsLong, DateTimeOffset Due);
 }

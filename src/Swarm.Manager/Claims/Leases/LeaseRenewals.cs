@@ -5,13 +5,12 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>The I/O adapter of <see cref="LeaseExpiryMachine"/>. It responds to the renewals of hosts. Thread-safe.</summary>
-internal sealed class LeaseRenewals : IStartable
+internal sealed partial class LeaseRenewals : IAsyncDisposable
 {
     private const string WriteName = "leases";
     private const int MaxProblems = 3;
@@ -20,9 +19,9 @@ internal sealed class LeaseRenewals : IStartable
     private static readonly TimeSpan MaxConfirmDelay = TimeSpan.FromMilliseconds(100); // One Raft tick, by default.
 
     private readonly LeaseExpiryMachine _machine = new();
-    private readonly LeaderMachineRunner _runner;
-    private readonly StoreWriter _writer;
-    private readonly ManagerStatusList _managers;
+    private readonly LeaderLoop _loop;
+    private readonly FeatureContext _context;
+    private readonly ILogger _logger;
     private readonly Func<ulong, TimeSpan, Task> _confirm;
 
     // The last change of each lease that is not committed yet.
@@ -31,37 +30,32 @@ internal sealed class LeaseRenewals : IStartable
     private volatile string _ownLeaseId = "";
 
     /// <summary>Creates the adapter.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="managers">The managers, whose memory limits the claims.</param>
+    /// <param name="context">Provides the store.</param>
     /// <param name="mailbox">Runs the work. Also provides the clock.</param>
     /// <param name="confirm">Completes after a quorum has confirmed that this manager leads in a term. It may wait for a time.</param>
     /// <param name="logger">Receives errors.</param>
-    public LeaseRenewals(
-        StoreWriter writer,
-        ManagerStatusList managers,
-        Mailbox mailbox,
-        Func<ulong, TimeSpan, Task> confirm,
-        ILogger logger
-    )
+    public LeaseRenewals(FeatureContext context, Mailbox mailbox, Func<ulong, TimeSpan, Task> confirm, ILogger logger)
     {
-        _writer = writer;
-        Submit = writer.SubmitAsync;
-        _managers = managers;
+        _context = context;
         _confirm = confirm;
-        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
+        _logger = logger;
+        _loop = new LeaderLoop(context, mailbox, _machine, () =>
+        {
+            while (_machine.Expired.TryDequeue(out LeaseExpiryMachine.Expiry? expired))
+            {
+                End(expired);
+            }
+        });
     }
 
-    /// <summary>Gets the function that runs transactions. Default: the writer's, without admission.</summary>
-    public Func<string, Action<IStoreTransaction>, CancellationToken, Task> Submit { get; init; }
+    public void Start() => _loop.Start();
 
-    public void Start() => _runner.Start();
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
-    public ValueTask DisposeAsync() => _runner.DisposeAsync();
-
-    public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, ICallerIdentity caller, CancellationToken cancellationToken)
+    public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, FeatureCaller caller, CancellationToken cancellationToken)
     {
         LeaseWrites.Validate(request);
-        return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
+        return _loop.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
     }
 
     /// <summary>
@@ -70,10 +64,10 @@ internal sealed class LeaseRenewals : IStartable
     /// </summary>
     public bool IsOfOnlyNode(string leaseId)
     {
-        StoreView state = _writer.Committed;
+        StoreView state = _context.Committed;
         return leaseId == _ownLeaseId
             && state.Count<Node>() == 1
-            && FindStop(state).Length == 0
+            && _context.GetClusterStoppedError() is null
             && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
     }
 
@@ -101,32 +95,37 @@ internal sealed class LeaseRenewals : IStartable
         lease.IsReleased = request.Release;
     }
 
-    // Returns why this cluster has stopped for another one, or an empty text.
-    private static string FindStop(StoreView state) => state.FindOtherCluster() is { Wins: true } other ? other.Problem : "";
+    [LoggerMessage(EventId = 258, Level = LogLevel.Warning, Message = "Could not store a change to a host lease. It will be retried")]
+    private static partial void LeaseWriteFailed(ILogger logger, Exception error);
 
     private async Task<RenewLeaseResponse> RenewInMailboxAsync(
         RenewLeaseRequest request,
-        ICallerIdentity caller,
+        FeatureCaller caller,
         CancellationToken cancellationToken
     )
     {
-        ulong term = _runner.Term;
+        ulong term = _loop.Term;
         RequireTerm(term);
-        if (!request.Release && FindStop(_writer.Committed) is { Length: > 0 } stop)
+        if (!request.Release && _context.GetClusterStoppedError() is { } stopped)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, stop) { Reason = OtherCluster.StoppedReason };
+            throw stopped;
         }
 
-        if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)
+        if (request.Create is not null && ClaimRecords.FindLease(_context.Committed, request.LeaseId) is null)
         {
-            await Submit(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
+            await _context.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
         }
 
-        HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
+        HostLease? lease = null;
+        _loop.Step(now => lease = _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
         _ownLeaseId = _machine.OwnLeaseId;
         if (lease is not null && request.Release)
         {
-            await Submit(WriteName, tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), cancellationToken);
+            await _context.SubmitAsync(
+                WriteName,
+                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
+                cancellationToken
+            );
         }
         else if (lease is not null)
         {
@@ -143,20 +142,20 @@ internal sealed class LeaseRenewals : IStartable
             Padding = request.Padding,
             SessionId = lease?.SessionId ?? 0,
             Problems = { GetProblems() },
-            IsRestored = request.IsStarting && _writer.Committed.IsRestored(),
+            IsRestored = request.IsStarting && _context.IsRestored,
         };
     }
 
     private WorkProblem[] GetProblems()
     {
-        StoreView state = _writer.Committed;
-        TimeProvider time = _runner.Mailbox.Time;
+        StoreView state = _context.Committed;
+        TimeProvider time = _loop.Mailbox.Time;
         if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
         {
             _problems = (
                 [
                     .. WorkProblems
-                        .Find(state, _managers.Members)
+                        .Find(state, _context.Managers.Members)
                         .OrderBy(static p => p.Kind == WorkProblem.Types.Kind.Quarantined)
                         .Take(MaxProblems),
                 ],
@@ -178,18 +177,33 @@ internal sealed class LeaseRenewals : IStartable
         if (!isWaiting && !wanted.Equals(lease))
         {
             _changing[lease.Id] = wanted;
-            _runner.Run(
-                WriteName,
-                () => Submit(WriteName, tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), _runner.Stopping),
-                (_, _) => _changing.Remove(lease.Id)
+            _loop.Mailbox.Observe(
+                WriteAsync(tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), () => _changing.Remove(lease.Id))
             );
         }
     }
 
-    private void End(LeaseExpiryMachine.EndLease expired)
+    private async Task WriteAsync(Action<IStoreTransaction> write, Action? completed = null)
     {
-        ulong term = _runner.Term;
-        _runner.Run(WriteName, () => Submit(WriteName, Write, _runner.Stopping), static (_, _) => { });
+        try
+        {
+            await _context.SubmitAsync(WriteName, write, _loop.Stopping);
+        }
+        catch (Exception e)
+        {
+            if (e is not (OperationCanceledException or SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown }))
+            {
+                LeaseWriteFailed(_logger, e);
+            }
+        }
+
+        completed?.Invoke();
+    }
+
+    private void End(LeaseExpiryMachine.Expiry expired)
+    {
+        ulong term = _loop.Term;
+        _loop.Mailbox.Observe(WriteAsync(Write));
 
         void Write(IStoreTransaction tx)
         {
@@ -201,9 +215,9 @@ internal sealed class LeaseRenewals : IStartable
 
     private void RequireTerm(ulong term)
     {
-        if (term == 0 || term != _writer.LeadingTerm)
+        if (term == 0 || term != _context.LeadingTerm)
         {
-            throw LeaderErrors.NotLeader();
+            throw ClaimErrors.NotLeader();
         }
     }
 }

@@ -3,7 +3,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 
@@ -17,54 +16,54 @@ internal static class LeaseWrites
     /// <exception cref="SwarmException">The request is not valid.</exception>
     public static void Validate(RenewLeaseRequest request)
     {
-        LabelValues.Require(
+        ClaimErrors.Require(
             request.LeaseId.Length > 0,
             "the lease id is missing, so this host is incompatible with the leader. Run the same version on both"
         );
         bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
-        LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
-        LabelValues.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
-        LabelValues.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
+        ClaimErrors.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
+        ClaimErrors.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
+        ClaimErrors.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
         if (request.Create is not { } lease)
         {
             return;
         }
 
         bool isValidDuration = lease.DurationMs > 0 && lease.DurationMs <= ClaimLimits.MaxLeaseDuration.TotalMilliseconds;
-        LabelValues.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
-        LabelValues.Require(
+        ClaimErrors.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
+        ClaimErrors.Require(
             lease.LongDurationMs <= ClaimLimits.MaxLongLeaseDuration.TotalMilliseconds,
             "the lease for long claims is too long"
         );
-        LabelValues.Require(
+        ClaimErrors.Require(
             lease.ProcessId.Length <= MaxIdLength && request.StoppedProcessIds.Count <= ClaimLimits.MaxStoppedProcesses,
             "the ids of the processes are not valid"
         );
-        LabelValues.Require(
+        ClaimErrors.Require(
             request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
             "the lowest fencing token is out of range"
         );
-        LabelValues.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
+        ClaimErrors.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
         foreach (WorkOffer offer in lease.Offers)
         {
             int maxShards = ClaimRules.Of(offer.Work).IsKeySet ? ClaimLimits.MaxShards : 0;
-            LabelValues.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
-            LabelValues.Require(
+            ClaimErrors.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
+            ClaimErrors.Require(
                 offer.Concurrency <= ClaimLimits.MaxConcurrency
                     && offer.Shards <= maxShards
                     && offer.KeepFailedMs >= 0
                     && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
                 "a number of the work is too large"
             );
-            LabelValues.Require(offer.KeepMs >= 0 && offer.KeepMs <= ClaimLimits.MaxDelay.TotalMilliseconds, "the retention is not valid");
-            LabelValues.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
+            ClaimErrors.Require(offer.KeepMs >= 0 && offer.KeepMs <= ClaimLimits.MaxDelay.TotalMilliseconds, "the retention is not valid");
+            ClaimErrors.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
             offer.Schedule = offer.Schedule is null ? null : ScheduledJobs.Validate(offer.Schedule);
         }
     }
 
     /// <summary>Stores a new lease, and the work that the cluster does not know yet.</summary>
     /// <exception cref="SwarmException">The node has too many leases, or must wait for the removal of its work.</exception>
-    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, ICallerIdentity caller)
+    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, FeatureCaller caller)
     {
         string nodeId = caller.NodeId;
         if (ClaimRecords.FindLease(tx, request.LeaseId) is not null)

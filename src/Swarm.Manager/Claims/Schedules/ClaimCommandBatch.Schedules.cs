@@ -18,7 +18,7 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult ChangeSchedule(ClaimCommand command)
     {
         string id = command.ScheduleId;
-        LabelValues.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
+        ClaimErrors.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
         JobSchedule? stored = claims.FindSchedule(id);
         if (stored is { IsDeclared: true } && command.ActionCase is Action.SetSchedule or Action.RemoveSchedule)
         {
@@ -53,9 +53,9 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult SetSchedule(ClaimCommand command, JobSchedule? stored)
     {
         ClaimRules rules = ValidateTarget(command);
-        LabelValues.Require(rules.IsJob, "a schedule needs a queue");
+        ClaimErrors.Require(rules.IsJob, "a schedule needs a queue");
         ScheduleRule rule = ScheduledJobs.Validate(command.SetSchedule.Rule);
-        if (!CronRule.TryCreateForJobs(rule.Expression, rule.TimeZone, default, out _, out string? error))
+        if (!CronRule.TryParse(rule.Expression, rule.TimeZone, default, out _, out string? error))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -93,7 +93,7 @@ internal sealed partial class ClaimCommandBatch
 
     private ClaimResult Trigger(JobSchedule schedule, string jobId, long keepMs)
     {
-        LabelValues.Require(ClaimIds.IsValidKey(jobId), "the id of the job is not valid");
+        ClaimErrors.Require(ClaimIds.IsValidKey(jobId), "the id of the job is not valid");
         ValidateDelay(keepMs);
         WorkStatus work = GetWork(schedule.Work);
         Claim claim = ScheduledJobs.CreateJob(schedule, jobId, planned: null);

@@ -69,7 +69,7 @@ internal static class JobScheduler
             index.TakeDue(context.Now, MaxSchedulesPerStep);
         }
 
-        var steps = new List<(string Id, ScheduledJobs Jobs, NextRunPlan Plan)>();
+        var steps = new List<(string Id, ScheduledJobs Jobs)>();
         int bytes = 0;
         for (int i = 0; i < MaxSchedulesPerStep && bytes < ClaimLimits.MaxBatchBytes / 2 && index.Changed.TryTake(out string? id); i++)
         {
@@ -77,23 +77,23 @@ internal static class JobScheduler
             {
                 JobSchedule schedule = ClaimRecords.FindSchedule(context.Head, id)!;
                 var jobs = new ScheduledJobs(schedule, work, context.Head);
-                (NextRunPlan plan, bool hasChanged) = jobs.Plan(context.Now);
-                index.SetDue(id, plan.Due);
+                bool hasChanged = jobs.PlanNext(context.Now);
+                index.SetDue(id, jobs.Due);
                 if (hasChanged)
                 {
-                    steps.Add((id, jobs, plan));
+                    steps.Add((id, jobs));
                     bytes += schedule.CalculateSize();
                 }
             }
         }
 
-        if (steps.Count > 0 && !context.TryUpdateClaims(claims => steps.ForEach(step => step.Jobs.Store(claims, step.Plan))))
+        if (steps.Count > 0 && !context.TryUpdateClaims(claims => steps.ForEach(step => step.Jobs.Store(claims))))
         {
             steps.ForEach(step => index.Changed.Add(step.Id));
             return false;
         }
 
-        var problems = steps.Select(step => (step.Id, Text: step.Plan.Report(context))).Where(static p => p.Text is not null).ToList();
+        var problems = steps.Select(step => (step.Id, Text: step.Jobs.Report(context))).Where(static p => p.Text is not null).ToList();
         if (problems.Count > 0)
         {
             string more = problems.Count > 1 ? $" (and {problems.Count - 1} more)" : "";

@@ -13,37 +13,37 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>The jobs of one schedule. Each planned time adds at most one, whose id contains this time. Valid for one plan.</summary>
-internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStoreReader head) : ICronTarget
+internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStoreReader head) : CronPlanner
 {
-    // An application can set a schedule for each of its customers. So these are small, and cheap after a long outage.
-    private const int ShortHistory = 5;
-    private const int FewTimes = 100;
     private const int MaxShortReason = 200;
 
     private static readonly TimeSpan NoDeadline = TimeSpan.FromDays(100 * 365);
 
-    public string Rule => CronRule.Format(schedule.Rule.Expression, schedule.Rule.TimeZone);
+    protected override string Rule => $"{schedule.Rule.Expression} ({schedule.Rule.TimeZone})";
 
-    public bool IsPaused => schedule.IsPaused || (schedule.IsDeclared && work.Status!.IsPaused);
+    protected override bool IsPaused => schedule.IsPaused || (schedule.IsDeclared && work.Status!.IsPaused);
 
-    public DateTimeOffset? ChangedAt => DateTimeOffset.FromUnixTimeMilliseconds(schedule.ChangedMs);
+    protected override DateTimeOffset? ChangedAt => DateTimeOffset.FromUnixTimeMilliseconds(schedule.ChangedMs);
 
-    public bool IsRunning => work.Schedules.CountOpenJobs(schedule.Id) >= (IsParallel ? ClaimLimits.MaxOverlappingRuns : 1);
+    protected override bool IsRunning => work.Schedules.CountOpenJobs(schedule.Id) >= (IsParallel ? ClaimLimits.MaxOverlappingRuns : 1);
 
     // A job of another schedule waits for its workers, which can have been scaled to zero.
-    public bool LacksHost => schedule.IsDeclared && work.UnusedSince is not null;
+    protected override bool LacksHost => schedule.IsDeclared && work.UnusedSince is not null;
 
-    public (ulong Number, DateTimeOffset Start)? LastRun => null;
+    protected override ulong NextRunNumber => schedule.Runs + 1;
 
-    public ulong NextRunNumber => schedule.Runs + 1;
+    protected override int MaxCatchUp => schedule.Rule.Missed == Missed.RunAll ? (int)schedule.Rule.MaxMissed : 1;
 
-    private bool IsParallel => schedule.Rule.Overlap == Overlap.Allow;
+    // An application can set a schedule per customer, so those must stay small, and cheap after a long outage.
+    protected override bool HasShortHistory => !schedule.IsDeclared;
+
+    protected override bool IsParallel => schedule.Rule.Overlap == Overlap.Allow;
 
     /// <summary>Checks the sizes of a rule, and returns a copy without unknown fields.</summary>
     /// <exception cref="SwarmException">The rule is not valid.</exception>
     public static ScheduleRule Validate(ScheduleRule? rule)
     {
-        LabelValues.Require(
+        ClaimErrors.Require(
             rule is { MaxMissed: <= ClaimLimits.MaxMissedTimes }
                 && ClaimIds.IsValidKey(rule.Expression)
                 && ClaimIds.IsValidKey(rule.TimeZone)
@@ -97,33 +97,32 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         return claim;
     }
 
-    public bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error) =>
-        CronRule.TryCreateForJobs(schedule.Rule.Expression, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out error, zone);
-
-    public RunPolicy GetPolicy(CronRule rule)
+    protected override bool TryReadRule(
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? problem
+    )
     {
-        bool runsAll = schedule.Rule.Missed == Missed.RunAll;
+        if (!CronRule.TryParse(schedule.Rule.Expression, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
+        {
+            return false;
+        }
+
         CronOverlap overlap = schedule.Rule.Overlap switch
         {
-            _ when runsAll => CronOverlap.Wait,
+            _ when schedule.Rule.Missed == Missed.RunAll => CronOverlap.Wait,
             Overlap.Wait => CronOverlap.Wait,
             Overlap.Replace => CronOverlap.Replace,
             _ => CronOverlap.Skip,
         };
-        var policy = new RunPolicy(overlap, schedule.Rule.Missed == Missed.Skip ? rule.Deadline : NoDeadline)
-        {
-            CatchUp = runsAll ? Math.Max(1, (int)schedule.Rule.MaxMissed) : 1,
-            IsParallel = IsParallel,
-        };
-        return schedule.IsDeclared ? policy : policy with { MaxEntries = ShortHistory, MaxCounted = FewTimes };
+        rule = rule.With(overlap, schedule.Rule.Missed == Missed.Skip ? rule.Deadline : NoDeadline);
+        return true;
     }
 
-    public DateTimeOffset GetLastEnd(DateTimeOffset now) => DateTimeOffset.MinValue;
-
-    public bool HasEnded(PlannedRun run, out string? error)
+    protected override bool HasEnded(PlannedRun run, out string? failure)
     {
         Claim? job = FindJob(run);
-        error = job?.State switch
+        failure = job?.State switch
         {
             null => "the job was deleted",
             State.Cancelled => "the job was cancelled",
@@ -134,8 +133,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     }
 
     /// <summary>Decides the next step.</summary>
-    /// <returns>The plan, and whether it must be stored.</returns>
-    public (NextRunPlan Plan, bool HasChanged) Plan(DateTimeOffset now)
+    /// <returns>Whether the plan must be stored.</returns>
+    public bool PlanNext(DateTimeOffset now)
     {
         bool hasChanged = false;
 
@@ -150,15 +149,15 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             }
         }
 
-        var plan = new NextRunPlan(this, schedule.Status, now);
-        return (plan, hasChanged || plan.HasChanged);
+        Plan(schedule.Status, now);
+        return hasChanged || HasChanged;
     }
 
     /// <summary>Stores a plan, and adds its job.</summary>
-    public void Store(ClaimTransaction claims, NextRunPlan plan)
+    public void Store(ClaimTransaction claims)
     {
         // Otherwise a handler that always fails would fill its queue.
-        IEnumerable<PlannedRun> forgotten = schedule.Status.History.ExceptBy(plan.Status.History.Select(GetKey), GetKey);
+        IEnumerable<PlannedRun> forgotten = schedule.Status.History.ExceptBy(Status.History.Select(GetKey), GetKey);
         foreach (PlannedRun run in forgotten.Where(static run => run.Outcome == Outcome.Failed))
         {
             if (FindJob(run, claims.Store) is { State: State.Failed } failed)
@@ -167,8 +166,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             }
         }
 
-        JobSchedule changed = schedule.WithStatus(plan.Status);
-        if (plan.Starting is { } starting)
+        JobSchedule changed = schedule.WithStatus(Status);
+        if (Starting is { } starting)
         {
             CancelReplaced(claims);
             changed.Runs = starting.Run;

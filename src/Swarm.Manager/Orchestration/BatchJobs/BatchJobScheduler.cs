@@ -85,7 +85,8 @@ internal sealed class BatchJobScheduler : IController
         }
 
         ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
-        var plan = new NextRunPlan(new ScheduledService(batchJob, context.Head), stored, context.Now);
+        var plan = new ScheduledService(batchJob, context.Head);
+        plan.Plan(stored, context.Now);
         if (plan.HasChanged && !Store(context, batchJob, plan))
         {
             return false;
@@ -104,7 +105,7 @@ internal sealed class BatchJobScheduler : IController
         return true;
     }
 
-    private static bool Store(IControllerContext context, Service batchJob, NextRunPlan plan)
+    private static bool Store(IControllerContext context, Service batchJob, ScheduledService plan)
     {
         bool isWritten = context.TryUpdateOrSkip(batchJob, tx =>
         {

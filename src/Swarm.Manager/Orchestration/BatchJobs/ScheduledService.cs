@@ -10,29 +10,28 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>A service with a schedule. Its tasks show the state of its runs.</summary>
-internal sealed class ScheduledService(Service batchJob, IStoreReader head) : ICronTarget
+internal sealed class ScheduledService(Service batchJob, IStoreReader head) : CronPlanner
 {
-    public string Rule => BatchJobSchedule.Describe(batchJob.Spec);
+    protected override string Rule => BatchJobSchedule.Describe(batchJob.Spec);
 
-    public bool IsPaused => BatchJobSchedule.IsPaused(batchJob.Spec.Annotations);
+    protected override bool IsPaused => BatchJobSchedule.IsPaused(batchJob.Spec.Annotations);
 
-    public DateTimeOffset? ChangedAt => batchJob.Meta?.UpdatedAt.ToTime();
+    protected override DateTimeOffset? ChangedAt => batchJob.Meta?.UpdatedAt.ToTime();
 
-    public bool IsRunning => !BatchJobProgress.Of(batchJob, head).HasEnded;
+    protected override bool IsRunning => !BatchJobProgress.Of(batchJob, head).HasEnded;
 
-    public bool LacksHost => false;
-
-    public (ulong Number, DateTimeOffset Start)? LastRun =>
+    private protected override (ulong Number, DateTimeOffset Start)? LastRun =>
         batchJob.JobStatus?.LastExecution.ToTime() is { } start ? (batchJob.GetRun(), start) : null;
 
-    public ulong NextRunNumber => BatchJobRuns.HasStarted(batchJob) ? batchJob.GetRun() + 1 : batchJob.GetRun();
+    protected override ulong NextRunNumber => BatchJobRuns.HasStarted(batchJob) ? batchJob.GetRun() + 1 : batchJob.GetRun();
 
-    public bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error) =>
-        BatchJobSchedule.TryRead(batchJob.Spec.Annotations, out rule, out error, zone);
+    protected override bool TryReadRule(
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? problem
+    ) => BatchJobSchedule.TryRead(batchJob.Spec.Annotations, out rule, out problem, zone);
 
-    public RunPolicy GetPolicy(CronRule rule) => new(rule.Overlap, rule.Deadline);
-
-    public DateTimeOffset GetLastEnd(DateTimeOffset now) =>
+    private protected override DateTimeOffset GetLastEnd(DateTimeOffset now) =>
         head.TasksByService(batchJob.Id)
             .Where(task => task.GetRun() == batchJob.GetRun())
             .Select(static task => task.StatusAt())
@@ -40,5 +39,6 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : IC
             .DefaultIfEmpty()
             .Max();
 
-    public bool HasEnded(PlannedRun run, out string? error) => BatchJobProgress.HasRunEnded(batchJob, run.Run, head, out error);
+    protected override bool HasEnded(PlannedRun run, out string? failure) =>
+        BatchJobProgress.HasRunEnded(batchJob, run.Run, head, out failure);
 }

@@ -45,8 +45,9 @@ internal sealed class ModelLeader : IProposer
         {
             Logger = logger,
         };
-        var leases = new LeaseRenewals(Writer, new(), Host.Create("leases"), (_, _) => ReadAsync(CancellationToken.None), logger);
-        Service = new ClaimService(Writer, leases, new(), Host.Create("claims"), ReadAsync, logger);
+        FeatureContext jobs = JobFeatureContext.Create(Writer);
+        var leases = new LeaseRenewals(jobs, Host.Create("leases"), (_, _) => ReadAsync(CancellationToken.None), logger);
+        Service = new ClaimService(jobs, leases, Host.Create("claims"), ReadAsync, logger);
         Writer.Start();
         leases.Start();
         Service.Start();
