@@ -52,10 +52,6 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Rebalancing.RebalancingClient Rebalancing { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    internal Api.Ext.Claims.ClaimsClient Claims { get; } = new(invoker.Intercept(new CancellationInterceptor()));
-
-    internal Api.Ext.JobHistory.JobHistoryClient JobHistory { get; } = new(invoker.Intercept(new CancellationInterceptor()));
-
     internal Api.Ext.Recovery.RecoveryClient Recovery { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;

@@ -71,8 +71,6 @@ public partial class SwarmClient : IAsyncDisposable
         Drains = new DrainOperations(nodes, services, tasks, calls);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
-        Work = new WorkOperations(calls);
-        JobHistory = new JobHistoryOperations(calls);
     }
 
     /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
@@ -144,11 +142,15 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Gets the operations for the container images of the nodes.</summary>
     public virtual ImageOperations Images { get; }
 
-    /// <summary>Gets the operations for the queues, keyed work, leader-only work and locks of applications.</summary>
-    public virtual WorkOperations Work { get; }
-
-    /// <summary>Gets the operations that say what the queues of applications do, and what they have done.</summary>
-    public virtual JobHistoryOperations JobHistory { get; }
+    /// <summary>Runs an idempotent operation, and retries it for about 30 seconds if an election or a lost manager interrupts it.</summary>
+    /// <remarks>Use it to read a stream through <see cref="Invoker"/>. The client's own methods already retry.</remarks>
+    /// <param name="operation">Makes one attempt. It must report call errors as <see cref="Swarm.Core.SwarmException"/>.</param>
+    /// <param name="cancellationToken">Cancels the attempts and the delays between them.</param>
+    public virtual Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> operation, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(operation);
+        return new CallRetry(_time ?? TimeProvider.System).RunAsync(() => operation(cancellationToken), cancellationToken);
+    }
 
     /// <summary>
     /// Creates a client whose reads also work while the managers have no leader, for example after the loss of their majority. Then nobody

@@ -263,16 +263,16 @@ public sealed class SwarmNodeOptions
                 + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.Addresses.ControlSocket)."
         );
         Require(
-            Leases.Duration >= LeaseTimes.Default.Duration && Leases.Duration <= ClaimLimits.MaxLeaseDuration,
+            Leases.Duration >= NodeLeaseOptions.DefaultDuration && Leases.Duration <= TimeSpan.FromSeconds(15),
             "SwarmNodeOptions.Leases.Duration must be from 6 s to 15 s"
         );
         Require(
-            Leases.LongJobDuration >= Leases.Duration && Leases.LongJobDuration <= ClaimLimits.MaxLongLeaseDuration,
+            Leases.LongJobDuration >= Leases.Duration && Leases.LongJobDuration <= TimeSpan.FromHours(1),
             "SwarmNodeOptions.Leases.LongJobDuration must be from Leases.Duration to 1 hour"
         );
         Require(Storage.LockTimeout >= TimeSpan.Zero, "SwarmNodeOptions.Storage.LockTimeout must not be negative");
         Require(
-            Recovery.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
+            Recovery.MinFencingToken is >= 0 and <= 1L << 62,
             "SwarmNodeOptions.Recovery.MinFencingToken must be from 0 to 2^62"
         );
         Require(Addresses.HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.Addresses.HttpPort must be from 0 to 65535");

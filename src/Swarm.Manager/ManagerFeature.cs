@@ -77,4 +77,11 @@ public abstract class ManagerFeature
 
     /// <summary>Runs in the transaction that completes a restore. Only a few hundred bytes are reserved for its writes.</summary>
     public virtual void OnRestored(IStoreTransaction tx, IStoreReader backup) { }
+
+    /// <summary>Lists the feature's metrics. Called once for each node. Default: none.</summary>
+    public virtual IEnumerable<ClusterGauge> CreateGauges() => [];
+
+    /// <summary>Finds problems that need an operator, for the <c>swarm.cluster.problems</c> metric. Called on the leader.</summary>
+    /// <returns>The values of the metric's <c>problem</c> and <c>service</c> tags. An exception is reported as <c>feature-failed</c>.</returns>
+    public virtual IEnumerable<(string Kind, string Subject)> FindProblems(IStoreReader state, IEnumerable<ManagerMember> managers) => [];
 }

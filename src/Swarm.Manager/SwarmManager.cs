@@ -120,7 +120,6 @@ public sealed class SwarmManager : IAsyncDisposable
             new BackupFeature(),
             new BatchJobFeature(),
             new RebalanceFeature(),
-            new ClaimFeature(),
             new ScalingFeature(),
             new GatewayFeature(),
             new SharingFeature(),

@@ -92,6 +92,9 @@ public sealed class SwarmManagerOptions
     /// </summary>
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
+    /// <summary>Gets the features that <see cref="AddFeature"/> has added.</summary>
+    public IReadOnlyList<ManagerFeature> Features => _features;
+
     /// <summary>Gets or sets a replacement for <see cref="SwarmManager.DefaultFeatures"/>, so that a test can remove some.</summary>
     internal IReadOnlyList<ManagerFeature>? EnabledFeatures { get; set; }
 
@@ -161,11 +164,6 @@ public sealed class SwarmManagerOptions
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
-
-    /// <summary>Lists the <see cref="ManagerFeature.VitalMethods"/> of all features, which workers need to know as well.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<string> ListVitalMethods() => [.. CreateFeatures().SelectMany(static feature => feature.VitalMethods)];
 
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];

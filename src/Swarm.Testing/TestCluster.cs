@@ -11,6 +11,7 @@ using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
@@ -389,6 +390,7 @@ public sealed class TestCluster : IAsyncDisposable
             Manager = new SwarmManagerOptions { Store = new StoreWriterOptions { DetectMutation = _options.DetectsMutation } },
             Loggers = _options.Loggers,
         };
+        dependencies.Manager.AddFeature(new ClaimFeature());
         if (_clock.IsFake)
         {
             // Batched assignments wait for a timer, so tasks would not start or stop until the test advanced the clock.

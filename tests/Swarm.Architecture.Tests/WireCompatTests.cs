@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Architecture.Tests;
 
@@ -15,7 +16,7 @@ public sealed partial class WireCompatTests
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
     private static readonly Dictionary<string, AllowedCallers> Roles = new(
-        new FeatureRoles(SwarmManager.DefaultFeatures).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
+        new FeatureRoles([.. SwarmManager.DefaultFeatures, new ClaimFeature()]).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
     );
 
     [Fact]

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
@@ -20,16 +19,19 @@ public class JobHistoryOperations
     /// <summary>The maximum number of rows that one call can request.</summary>
     public const int MaxPageSize = ClaimLimits.MaxBatch;
 
-    private const string Unimplemented = "the leader has no history of jobs";
     private const uint DefaultLimit = 100;
 
-    private readonly ApiCalls _calls;
+    private readonly SwarmClient _client;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected JobHistoryOperations()
         : this(null!) { }
 
-    internal JobHistoryOperations(ApiCalls calls) => _calls = calls;
+    internal JobHistoryOperations(SwarmClient client) => _client = client;
+
+    private Claims.ClaimsClient ClaimsApi => new(_client.Invoker);
+
+    private JobHistory.JobHistoryClient HistoryApi => new(_client.Invoker);
 
     /// <summary>Gets the numbers of jobs, their times and the backlog, by minute or by hour.</summary>
     /// <param name="queue">The queue. Default: empty, which means all queues.</param>
@@ -50,7 +52,7 @@ public class JobHistoryOperations
             Periods = uint.CreateSaturating(periods),
             ByHour = byHour,
         };
-        return ApiCalls.CallAsync(_calls.JobHistory.GetReportAsync(request, cancellationToken: cancellationToken), Unimplemented);
+        return JobCalls.CallAsync(HistoryApi.GetReportAsync(request, cancellationToken: cancellationToken), cancellationToken);
     }
 
     /// <summary>Groups the jobs that have failed or wait for a retry. The errors of a group differ only in their values, such as ids.</summary>
@@ -73,7 +75,7 @@ public class JobHistoryOperations
             Offset = (uint)offset,
             Limit = uint.CreateSaturating(limit),
         };
-        return ApiCalls.CallAsync(_calls.JobHistory.ListCausesAsync(request, cancellationToken: cancellationToken), Unimplemented);
+        return JobCalls.CallAsync(HistoryApi.ListCausesAsync(request, cancellationToken: cancellationToken), cancellationToken);
     }
 
     /// <summary>Lists one page of the jobs of a queue, without their data.</summary>
@@ -84,7 +86,7 @@ public class JobHistoryOperations
     {
         ArgumentNullException.ThrowIfNull(request);
         ListJobsRequest complete = request.WithWork(ToId(request.Work)).WithLimit(request.Limit == 0 ? DefaultLimit : request.Limit);
-        return ApiCalls.CallAsync(_calls.JobHistory.ListJobsAsync(complete, cancellationToken: cancellationToken), Unimplemented);
+        return JobCalls.CallAsync(HistoryApi.ListJobsAsync(complete, cancellationToken: cancellationToken), cancellationToken);
     }
 
     /// <summary>Gets a job with its data, its last attempts and their stack traces. This also works after its end, while the history has it.</summary>
@@ -101,7 +103,7 @@ public class JobHistoryOperations
             Key = id,
             AddedMs = addedMs,
         };
-        return ApiCalls.CallAsync(_calls.JobHistory.GetJobAsync(request, cancellationToken: cancellationToken), Unimplemented);
+        return JobCalls.CallAsync(HistoryApi.GetJobAsync(request, cancellationToken: cancellationToken), cancellationToken);
     }
 
     /// <summary>Lists one page of schedules, each with its last ten runs.</summary>
@@ -125,7 +127,7 @@ public class JobHistoryOperations
             WithRuns = true,
         };
         return (
-            await ApiCalls.CallAsync(_calls.Claims.ListSchedulesAsync(request, cancellationToken: cancellationToken), Unimplemented)
+            await JobCalls.CallAsync(ClaimsApi.ListSchedulesAsync(request, cancellationToken: cancellationToken), cancellationToken)
         ).Schedules;
     }
 
@@ -153,16 +155,16 @@ public class JobHistoryOperations
         CancellationToken cancellationToken = default
     ) =>
         (
-            await ApiCalls.CallAsync(
-                _calls.JobHistory.ListMatchesAsync(new() { Text = text }, cancellationToken: cancellationToken),
-                Unimplemented
+            await JobCalls.CallAsync(
+                HistoryApi.ListMatchesAsync(new() { Text = text }, cancellationToken: cancellationToken),
+                cancellationToken
             )
         ).Matches;
 
     /// <summary>Lists the hosts that have a lease, with what they run, and whether they are overloaded.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public virtual async Task<IReadOnlyList<ListHostsResponse.Types.Host>> ListHostsAsync(CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.JobHistory.ListHostsAsync(new(), cancellationToken: cancellationToken), Unimplemented)).Hosts;
+        (await JobCalls.CallAsync(HistoryApi.ListHostsAsync(new(), cancellationToken: cancellationToken), cancellationToken)).Hosts;
 
     private static string ToId(string queue)
     {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api.Ext;
-using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
@@ -16,15 +15,15 @@ namespace Swarm.Client;
 /// </remarks>
 public class WorkOperations
 {
-    private const string Unimplemented = "the leader has no queues, keyed work or locks";
-
-    private readonly ApiCalls _calls;
+    private readonly SwarmClient _client;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected WorkOperations()
         : this(null!) { }
 
-    internal WorkOperations(ApiCalls calls) => _calls = calls;
+    internal WorkOperations(SwarmClient client) => _client = client;
+
+    private Claims.ClaimsClient ClaimsApi => new(_client.Invoker);
 
     /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -32,9 +31,9 @@ public class WorkOperations
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
     {
-        ListWorkResponse response = await ApiCalls.CallAsync(
-            _calls.Claims.ListWorkAsync(new ListWorkRequest(), cancellationToken: cancellationToken),
-            Unimplemented
+        ListWorkResponse response = await JobCalls.CallAsync(
+            ClaimsApi.ListWorkAsync(new ListWorkRequest(), cancellationToken: cancellationToken),
+            cancellationToken
         );
         var all = new List<WorkSummary>();
         WorkStatus[] byId = [.. response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal)];
@@ -409,14 +408,14 @@ public class WorkOperations
             request.States.Add(selected);
         }
 
-        return await new CallRetry(_calls.Time).RunAsync(() => ReceiveClaimsAsync(request, cancellationToken), cancellationToken);
+        return await _client.RetryAsync(token => ReceiveClaimsAsync(request, token), cancellationToken);
     }
 
     private async Task<List<Claim>> ReceiveClaimsAsync(ListClaimsRequest request, CancellationToken cancellationToken)
     {
         var claims = new List<Claim>();
-        using AsyncServerStreamingCall<ListClaimsResponse> call = _calls.Claims.List(request, cancellationToken: cancellationToken);
-        while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken, Unimplemented))
+        using AsyncServerStreamingCall<ListClaimsResponse> call = ClaimsApi.List(request, cancellationToken: cancellationToken);
+        while (await JobCalls.AwaitAsync(call.ResponseStream.MoveNext(cancellationToken), cancellationToken))
         {
             claims.AddRange(call.ResponseStream.Current.Claims);
         }
@@ -466,8 +465,5 @@ public class WorkOperations
     }
 
     private Task<ClaimResults> WriteAsync(ClaimCommands request, CancellationToken cancellationToken) =>
-        ApiCalls.CallAsync(
-            _calls.Claims.WriteAsync(request, SwarmClient.AllowRetries(new CallOptions(cancellationToken: cancellationToken))),
-            Unimplemented
-        );
+        JobCalls.CallAsync(ClaimsApi.WriteAsync(request, SwarmClient.AllowRetries(new(cancellationToken: cancellationToken))), cancellationToken);
 }

@@ -46,7 +46,7 @@ internal static class ClaimRegistration
         if (earlier.Count == 0)
         {
             builder.Services.TryAddSingleton(ClaimHostFeature.CreateRunner);
-            builder.AddHostFeature<ClaimHostFeature>();
+            builder.AddJobs().AddHostFeature<ClaimHostFeature>();
         }
 
         return added.Id;

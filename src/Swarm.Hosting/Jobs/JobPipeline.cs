@@ -76,6 +76,13 @@ public sealed class JobPipeline
         return attempt;
     }
 
+    /// <summary>Creates the waiting job that the leader would store for a command's work id, key and spec.</summary>
+    public static Claim CreateJob(string work, string id, JobSpec spec)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        return JobClaims.Create(work, id, spec);
+    }
+
     /// <summary>Creates a job for a schedule that was registered with <c>AddSchedule</c>.</summary>
     /// <returns>The job, or null if no schedule has this name.</returns>
     public Claim? CreateScheduledJob(string name) =>

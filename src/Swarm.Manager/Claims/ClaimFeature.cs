@@ -149,6 +149,13 @@ public sealed class ClaimFeature : ManagerFeature
     }
 
     /// <inheritdoc/>
+    public override IEnumerable<ClusterGauge> CreateGauges() => [WorkMetrics.ClaimCounts];
+
+    /// <inheritdoc/>
+    public override IEnumerable<(string Kind, string Subject)> FindProblems(IStoreReader state, IEnumerable<ManagerMember> managers) =>
+        WorkMetrics.FindProblems(state, managers);
+
+    /// <inheritdoc/>
     public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
 
     /// <inheritdoc/>

@@ -105,7 +105,7 @@ public sealed class FakeJobs
 
     private static Claim CreateJob(ClaimCommand command)
     {
-        Claim claim = JobClaims.Create(command.Work, command.Key, GetSpec(command));
+        Claim claim = JobPipeline.CreateJob(command.Work, command.Key, GetSpec(command));
         if (command.Enqueue is { } enqueue)
         {
             claim.Job.After = enqueue.After;

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
@@ -77,7 +78,7 @@ public sealed class ClaimRunnerTests
         var credentials = new NodeCredentialsSource(ca.IssueCredentials("node1", NodeRole.Manager, "c1", TimeSpan.FromDays(90), loop.Now));
         SimulatedHost host = loop.AddHost("node1");
         InMemoryHost network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer }).AddHost(host.Name, host.Create("rpc"));
-        var listen = new InMemoryListenOptions { Roles = new FeatureRoles(SwarmManager.DefaultFeatures).Of };
+        var listen = new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new ClaimFeature()]).Of };
         network.Listen("node1:4242", services, credentials, host.Create("server"), listen);
         IRpcConnector connector = network.CreateConnector(RpcTrust.Mutual(credentials));
         return LeaderOnlyRunner.Start(

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
@@ -51,6 +53,22 @@ public sealed class HostSessionTests : IDisposable
         Assert.Equal(EnqueueOutcome.Added, _world.Await(call).Outcome);
         _world.RunFor(15);
         Assert.Equal(1, _world.Starts("a"));
+    }
+
+    [Fact]
+    public void Enqueue_WithoutANode_ResponseIsLost_RetriesAndStoresItOnce()
+    {
+        _world.Start(hosts: 1);
+        var network = new LosesFirstResponse();
+
+        _world.Call(0, async c =>
+        {
+            await using var sink = new RemoteJobSink(new SwarmClient(c.Node.Client.Invoker.Intercept(network), _world.Leader.Host.Time));
+            await c.Services.GetRequiredService<JobPipeline>().CreateClient(sink).EnqueueAsync(new Mail("a"));
+        });
+        _world.RunFor(5);
+
+        Assert.Equal((2, 1), (network.Calls, _world.Starts("a")));
     }
 
     [Fact]
@@ -280,5 +298,26 @@ public sealed class HostSessionTests : IDisposable
             },
         };
         return _world.Call(0, c => new ClaimRoute(c.Node.Life.Router.Connect(0, isVital: false)).Client.WriteAsync(call).ResponseAsync);
+    }
+
+    private sealed class LosesFirstResponse : Interceptor
+    {
+        public int Calls { get; private set; }
+
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+            TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+        )
+        {
+            AsyncUnaryCall<TResponse> call = continuation(request, context);
+            return ++Calls > 1 ? call : new(LoseAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+            async Task<TResponse> LoseAsync()
+            {
+                await call;
+                throw new RpcException(new Status(StatusCode.Unavailable, "connection reset"));
+            }
+        }
     }
 }

@@ -7,6 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
@@ -217,7 +218,7 @@ public sealed class KeyedWorkTests : IDisposable
                 backup.Add(call.ResponseStream.Current);
             }
         });
-        var admission = new ServiceAdmission(SwarmManager.DefaultFeatures, new ManagerStatusList());
+        var admission = new ServiceAdmission([.. SwarmManager.DefaultFeatures, new ClaimFeature()], new ManagerStatusList());
         backup.Complete(admission.Kinds);
         other.Call(0, c => new RestoreRun(c.Node.Manager!.Writer, admission, backup, merge: false, 1024 * 1024).ExecuteAsync(other.State));
         other.RunFor(1);

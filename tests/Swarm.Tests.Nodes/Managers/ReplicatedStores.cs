@@ -255,7 +255,7 @@ internal sealed class ReplicatedStores
                 ],
                 credentials,
                 rpc,
-                new InMemoryListenOptions { Roles = new FeatureRoles(SwarmManager.DefaultFeatures).Of }
+                new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new ClaimFeature()]).Of }
             );
             leases.Start();
             claims.Start();

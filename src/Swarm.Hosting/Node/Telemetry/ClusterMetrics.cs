@@ -9,7 +9,6 @@ using Swarm.Scheduler;
 using Swarm.Store;
 using HostStatus = Swarm.Api.Ext.HostStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
-using WorkStatus = Swarm.Api.Ext.WorkStatus;
 
 namespace Swarm.Hosting;
 
@@ -22,7 +21,7 @@ namespace Swarm.Hosting;
 internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValuePair<string, object?>[]> node, TimeProvider time)
 {
     /// <summary>Adds the metrics to the meter of a node.</summary>
-    public void AddTo(Meter meter)
+    public void AddTo(Meter meter, IReadOnlyList<ManagerFeature> features)
     {
         meter.CreateObservableGauge(
             "swarm.manager.leading",
@@ -110,17 +109,15 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         );
         meter.CreateObservableGauge(
             "swarm.cluster.problems",
-            Problems,
+            () => Problems(features),
             "{problem}",
             "Problems that an operator must solve, with the name of the node or the service"
         );
-        meter.CreateObservableGauge(
-            "swarm.cluster.work.claims",
-            ClaimsOfWork,
-            "{claim}",
-            "Jobs, keys, leader-only work and locks that are waiting, running or failed"
-        );
         meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
+        foreach (ClusterGauge gauge in features.SelectMany(static feature => feature.CreateGauges()))
+        {
+            meter.CreateObservableGauge(gauge.Name, () => Observe(gauge), gauge.Unit, gauge.Description);
+        }
     }
 
     private IEnumerable<Measurement<long>> ScaledReplicasOfServices() =>
@@ -147,30 +144,15 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         }
     }
 
-    private IEnumerable<Measurement<long>> ClaimsOfWork()
-    {
-        if (manager() is not { Writer.IsLeading: true } leader)
-        {
-            yield break;
-        }
+    private IEnumerable<Measurement<long>> Observe(ClusterGauge gauge) =>
+        manager() is { Writer.IsLeading: true } leader
+            ? gauge.Observe(leader.Writer.Committed).Select(m => new Measurement<long>(m.Value, [.. node(), .. m.Tags]))
+            : [];
 
-        foreach (Resource resource in leader.Writer.Committed.ResourcesByKind(ClaimIds.WorkResourceKind))
-        {
-            if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && !work.IsRemoved)
-            {
-                yield return Measure(work.Work, "waiting", work.Waiting);
-                yield return Measure(work.Work, "running", work.Running);
-                yield return Measure(work.Work, "failed", work.Failed);
-            }
-        }
-
-        Measurement<long> Measure(string id, string state, long count) => new(count, [.. node(), new("work", id), new("state", state)]);
-    }
-
-    private IEnumerable<Measurement<long>> Problems() =>
+    private IEnumerable<Measurement<long>> Problems(IReadOnlyList<ManagerFeature> features) =>
         manager() is { Writer.IsLeading: true } leader
             ? ClusterProblems
-                .Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow())
+                .Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow(), features)
                 .Select(p => new Measurement<long>(
                     p.Value,
                     [.. node(), new("problem", p.Key.Kind), new("node", p.Key.Node), new("service", p.Key.Service)]

@@ -23,7 +23,8 @@ internal static class ClusterProblems
     public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(
         StoreView state,
         IEnumerable<ManagerMember> managers,
-        DateTimeOffset now
+        DateTimeOffset now,
+        params IReadOnlyList<ManagerFeature> features
     ) =>
         state
             .All<Node>()
@@ -59,8 +60,7 @@ internal static class ClusterProblems
                     .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
-            .Concat(state.ResourcesByKind(ClaimIds.WorkResourceKind).SelectMany(OfWork))
-            .Concat(WorkProblems.Find(state, managers).Select(OfQueue))
+            .Concat(features.SelectMany(feature => OfFeature(feature, state, managers)))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)
@@ -85,23 +85,17 @@ internal static class ClusterProblems
             ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
             : [];
 
-    private static IEnumerable<ClusterProblem> OfWork(Resource resource)
+    // A broken feature must not silence the alerts for the rest of the cluster.
+    private static ClusterProblem[] OfFeature(ManagerFeature feature, StoreView state, IEnumerable<ManagerMember> managers)
     {
-        if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && work.ScheduleProblem.Length > 0)
+        try
         {
-            yield return new ClusterProblem("schedule", "", ClaimIds.GetName(work.Work));
+            return [.. feature.FindProblems(state, managers).Select(static p => new ClusterProblem(p.Kind, "", p.Subject))];
         }
-    }
-
-    private static ClusterProblem OfQueue(WorkProblem problem)
-    {
-        string kind = problem.Kind switch
+        catch (Exception)
         {
-            WorkProblem.Types.Kind.Full => "queue-full",
-            WorkProblem.Types.Kind.Quarantined => "work-quarantined",
-            _ => "queue-stuck",
-        };
-        return new(kind, "", ClaimIds.GetName(problem.Work));
+            return [new ClusterProblem("feature-failed", "", feature.Name)];
+        }
     }
 
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)

@@ -81,6 +81,7 @@ public sealed class JoinFuzzTests
                         EnabledFeatures =
                         [
                             .. SwarmManager.DefaultFeatures,
+                            new Swarm.Manager.Internal.ClaimFeature(),
                             new FormationFeature(formation.Serve(new(CreateCredentials()), static () => new())),
                         ],
                     },

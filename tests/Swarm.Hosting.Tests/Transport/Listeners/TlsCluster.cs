@@ -67,7 +67,7 @@ internal sealed class TlsCluster
         );
     }
 
-    internal static FeatureRoles Roles { get; } = new(SwarmManager.DefaultFeatures);
+    internal static FeatureRoles Roles { get; } = new([.. SwarmManager.DefaultFeatures, new ClaimFeature()]);
 
     /// <summary>
     /// Creates a service for each service definition of the API. Each method returns the role, the id and the address of its caller.
