@@ -45,14 +45,14 @@ simulate_claims() {
   seeds "${1:-1}" "${2:-1000}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*ClaimSimulationTests.RandomFaults_*'
+  build_and_test tests/Swarm.Jobs.Tests --filter-method '*ClaimSimulationTests.RandomFaults_*'
 }
 
 simulate_claim_protocol() {
   seeds "${1:-1}" "${2:-50000}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*ClaimProtocolTests.RandomFaults_*'
+  build_and_test tests/Swarm.Jobs.Tests --filter-method '*ClaimProtocolTests.RandomFaults_*'
 }
 
 simulate_hosts() {

@@ -40,7 +40,7 @@ precompile() {
   for platform in "${platforms[@]}"; do
     system=${platform%-*}
     mkdir -p "$1/$platform/lib/net10.0"
-    for name in Agent Api Client Core Hosting Manager Raft Rpc Runtime Scheduler Store; do
+    for name in Agent Api Client Core Hosting Jobs Jobs.Abstractions Jobs.Client Manager Node Raft Rpc Runtime Scheduler Store; do
       "$tools/packages/$compiler/$version/tools/crossgen2" --optimize --targetos "${system/win/windows}" --targetarch "${platform#*-}" \
         -r "$tools/packages/microsoft.netcore.app.runtime.$platform/$version/runtimes/$platform/lib/net10.0/*.dll" \
         -r "$tools/packages/microsoft.aspnetcore.app.runtime.$platform/$version/runtimes/$platform/lib/net10.0/*.dll" \

@@ -2,6 +2,7 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Options;
 using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // './run.sh --embedded' starts this application three times. On your machines, set the variables Swarm__Peers and Swarm__Secret.
 using Microsoft.EntityFrameworkCore;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Runtime;
 using Swarm.Samples.Shop;
 

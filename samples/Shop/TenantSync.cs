@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 

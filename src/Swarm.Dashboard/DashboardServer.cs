@@ -17,6 +17,7 @@ using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Login;
 using Swarm.Dashboard.Logs;
 using Swarm.Dashboard.Shell;
+using Swarm.Jobs;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Medallion.Threading;
 using Microsoft.Extensions.Logging;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.DistributedLock;
 

@@ -3,8 +3,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Medallion.Threading;
 using Microsoft.Extensions.Logging;
-using Swarm.Core.Internal;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.DistributedLock;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore;
 
@@ -41,17 +41,21 @@ public class JobOutbox
         }
 
         IJobOutboxObserver[] observers = [.. _services.GetServices<IJobOutboxObserver>()];
-        return _services.GetRequiredService<JobPipeline>().CreateOutboxClient((queue, payload, _) =>
-        {
-            var row = new OutboxRow { Queue = queue, Command = payload };
-            context.Add(row);
-            foreach (IJobOutboxObserver observer in observers)
-            {
-                NotifyWhenSaved(context, row, observer);
-            }
+        return _services
+            .GetRequiredService<JobPipeline>()
+            .CreateOutboxClient(
+                (queue, payload, _) =>
+                {
+                    var row = new OutboxRow { Queue = queue, Command = payload };
+                    context.Add(row);
+                    foreach (IJobOutboxObserver observer in observers)
+                    {
+                        NotifyWhenSaved(context, row, observer);
+                    }
 
-            return Task.CompletedTask;
-        });
+                    return Task.CompletedTask;
+                }
+            );
     }
 
     private static void NotifyWhenSaved(DbContext context, OutboxRow row, IJobOutboxObserver observer)

@@ -2,8 +2,8 @@
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Swarm.Core.Internal;
 using Swarm.EntityFrameworkCore;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;

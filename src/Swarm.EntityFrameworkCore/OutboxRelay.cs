@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore;
 

@@ -171,8 +171,7 @@ public sealed class FeatureContext
         ArgumentNullException.ThrowIfNull(tx);
         ArgumentNullException.ThrowIfNull(call);
         ArgumentNullException.ThrowIfNull(write);
-        IStoreTransaction store =
-            (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
+        IStoreTransaction store = (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
             ?? throw new ArgumentException("Pass the transaction that SubmitAsync provides.", nameof(tx));
         if (Receipts.Find<T>(store, call) is { } earlier)
         {

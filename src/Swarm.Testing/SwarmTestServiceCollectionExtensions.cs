@@ -12,6 +12,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc.Internal;

@@ -10,8 +10,8 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
@@ -390,7 +390,7 @@ public sealed class TestCluster : IAsyncDisposable
             Manager = new SwarmManagerOptions { Store = new StoreWriterOptions { DetectMutation = _options.DetectsMutation } },
             Loggers = _options.Loggers,
         };
-        dependencies.Manager.AddFeature(new ClaimFeature());
+        dependencies.Manager.AddFeature(new JobsFeature());
         if (_clock.IsFake)
         {
             // Batched assignments wait for a timer, so tasks would not start or stop until the test advanced the clock.

@@ -2,6 +2,7 @@
 using Swarm.Agent;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Raft.Storage;
 using Swarm.Runtime;
 

@@ -2,7 +2,7 @@
 using System.Runtime.CompilerServices;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Adapters.Tests;

@@ -25,16 +25,16 @@ public sealed class PayloadsTests
     }
 
     [Theory]
-    [InlineData("type.googleapis.com/swarm.ext.v1.Claim", true)]
-    [InlineData("example.org/types/swarm.ext.v1.Claim", true)]
-    [InlineData("type.googleapis.com/other.swarm.ext.v1.Claim", false)]
-    [InlineData("swarm.ext.v1.Claim", false)]
+    [InlineData("type.googleapis.com/swarm.ext.v1.ProcessSpec", true)]
+    [InlineData("example.org/types/swarm.ext.v1.ProcessSpec", true)]
+    [InlineData("type.googleapis.com/other.swarm.ext.v1.ProcessSpec", false)]
+    [InlineData("swarm.ext.v1.ProcessSpec", false)]
     [InlineData("", false)]
     public void TryRead_AnyUrl_AgreesWithProtobuf(string url, bool matches)
     {
-        var payload = new Any { TypeUrl = url, Value = new Claim { Key = "a" }.ToByteString() };
+        var payload = new Any { TypeUrl = url, Value = new ProcessSpec { Command = "a" }.ToByteString() };
 
-        Assert.Equal((matches, matches), (payload.TryUnpack(out Claim expected), payload.TryRead(out Claim? read)));
+        Assert.Equal((matches, matches), (payload.TryUnpack(out ProcessSpec expected), payload.TryRead(out ProcessSpec? read)));
         Assert.Equal(expected, read);
     }
 }

@@ -31,11 +31,15 @@ public sealed class DependencyTests
         ["Swarm.Agent.Networking"] = ["Swarm.Agent", "Swarm.Networking"],
         ["Swarm.Manager"] = ["Swarm.Store", "Swarm.Scheduler", "Swarm.Raft", "Swarm.Rpc"],
         ["Swarm.Client"] = ["Swarm.Rpc", "Swarm.Scheduler"],
-        ["Swarm.ServiceDiscovery"] = ["Swarm.Client"],
+        ["Swarm.ServiceDiscovery"] = ["Swarm.Jobs.Client"],
         ["Swarm.Gateway"] = ["Swarm.ServiceDiscovery"],
-        ["Swarm.Hosting"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client"],
-        ["Swarm.EngineApi"] = ["Swarm.Hosting", "Swarm.Runtime.Docker"],
-        ["Swarm.Dashboard"] = ["Swarm.Client"],
+        ["Swarm.Node"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client"],
+        ["Swarm.Jobs.Abstractions"] = [],
+        ["Swarm.Jobs.Client"] = ["Swarm.Client"],
+        ["Swarm.Jobs"] = ["Swarm.Node", "Swarm.Jobs.Abstractions", "Swarm.Jobs.Client"],
+        ["Swarm.Hosting"] = ["Swarm.Node", "Swarm.Jobs"],
+        ["Swarm.EngineApi"] = ["Swarm.Node", "Swarm.Runtime.Docker"],
+        ["Swarm.Dashboard"] = ["Swarm.Jobs.Client"],
         ["Swarm.Compose"] = ["Swarm.Client"],
         ["Swarm.Aspire"] = ["Swarm.Compose"],
         ["Swarm.EntityFrameworkCore"] = ["Swarm.Hosting"],
@@ -97,7 +101,8 @@ public sealed class DependencyTests
 
         Assert.Equal(
             package
-                is "Swarm.Hosting"
+                is "Swarm.Node"
+                    or "Swarm.Jobs"
                     or "Swarm.Agent.Networking"
                     or "Swarm.Gateway"
                     or "Swarm.EngineApi"
@@ -175,7 +180,7 @@ public sealed class DependencyTests
             from file in RepositoryRoot.Files($"src/{package}", "*.cs")
             let name = Regex.Match(File.ReadAllText(file), "^namespace (.*);", RegexOptions.Multiline).Groups[1].Value
             where name.StartsWith("Swarm.", StringComparison.Ordinal) || !HasExtensions(file)
-            where !$"{name}.".StartsWith($"{package}.", StringComparison.Ordinal)
+            where !$"{name}.".StartsWith($"{RootNamespace(package)}.", StringComparison.Ordinal)
             select RepositoryRoot.Relative(file)
         );
     }
@@ -186,7 +191,7 @@ public sealed class DependencyTests
         Assert.Empty(
             from type in Assembly.Load(package).GetExportedTypes()
             where !type.IsNested
-            let isInternal = type.Namespace == $"{package}.Internal"
+            let isInternal = type.Namespace == $"{RootNamespace(package)}.Internal"
             let isHidden = type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never
             where isInternal != isHidden
             select type.Name
@@ -213,6 +218,19 @@ public sealed class DependencyTests
             Assert.DoesNotContain(References(package), r => r.StartsWith("Docker.", StringComparison.Ordinal));
         }
     }
+
+    [Fact]
+    public void JobAbstractions_DependOnlyOnTheRuntime() =>
+        Assert.All(References("Swarm.Jobs.Abstractions"), static name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
+
+    // A family of packages shares one namespace, as in Microsoft.Extensions. A Swarm.Node namespace would also hide the Node type.
+    private static string RootNamespace(string package) =>
+        package switch
+        {
+            "Swarm.Node" => "Swarm.Hosting",
+            "Swarm.Jobs.Abstractions" or "Swarm.Jobs.Client" => "Swarm.Jobs",
+            _ => package,
+        };
 
     private static HashSet<string> Reachable(string package)
     {

@@ -12,7 +12,8 @@ public sealed partial class EventIdTests
     // Package → the first ids of its blocks.
     private static readonly SortedDictionary<string, int[]> Blocks = new(StringComparer.Ordinal)
     {
-        ["Swarm.Hosting"] = [0],
+        ["Swarm.Node"] = [0],
+        ["Swarm.Jobs"] = [0, 200],
         ["Swarm.Agent"] = [100],
         ["Swarm.Agent.Networking"] = [900],
         ["Swarm.Manager"] = [200, 700],
@@ -42,7 +43,7 @@ public sealed partial class EventIdTests
 
     [Theory]
     [MemberData(nameof(Packages))]
-    public void Events_HaveIdsOfThePackagesHundred_EachItsOwn(string package)
+    public void Events_HaveIdsOfThePackagesHundred(string package)
     {
         LoggerMessageAttribute[] events = [.. Events(package).Select(e => e.Said)];
         if (!Blocks.TryGetValue(package, out int[]? blocks))
@@ -53,8 +54,10 @@ public sealed partial class EventIdTests
 
         Assert.NotEmpty(events);
         Assert.All(events, e => Assert.True(e.EventId > 0 && blocks.Contains(e.EventId / 100 * 100), $"{e.EventId} is in another block"));
-        Assert.Equal(events.Length, events.Select(e => e.EventId).Distinct().Count());
     }
+
+    [Fact]
+    public void EventIds_AreUniqueAcrossPackages() => Assert.Distinct(Blocks.Keys.SelectMany(Events).Select(static e => e.Said.EventId));
 
     [Fact]
     public void Logs_AreWrittenByDeclaredEventsOnly() =>

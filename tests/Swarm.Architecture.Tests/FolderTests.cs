@@ -30,7 +30,7 @@ public sealed class FolderTests
         ["Swarm.Core"] = new(Shared: ["Time"], Connecting: ["Specs"]),
         ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
         ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
-        ["Swarm.Hosting"] = new(Shared: ["Identity", "Load", "Logging", "Options", "Status", "Transport"], Connecting: []),
+        ["Swarm.Node"] = new(Shared: ["Identity", "Load", "Logging", "Options", "Status", "Transport"], Connecting: []),
         ["Swarm.Manager"] = new(Shared: ["Admission", "Collections", "Machines", "Reactors", "Schedules", "Store"], Connecting: []),
         ["Swarm.Rpc"] = new(Shared: ["Callers", "Calls", "Security", "Tls"], Connecting: []),
         ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess"]),

@@ -44,7 +44,7 @@ public sealed class StabilityTests
     public void VisibleMembers_OfAStablePackage_HaveOnlyStableTypes(string package) =>
         AssertNone(
             from type in Assembly.Load(package).GetExportedTypes()
-            where !IsExperimental(package) && !IsHidden(type)
+            where !IsExperimental(package) && !IsHidden(type) && !type.IsDefined(typeof(ExperimentalAttribute))
             from member in type.GetMembers(AllDeclared).Where(member => member is not Type).Prepend(type)
             where !IsHidden(member) && !member.IsDefined(typeof(ExperimentalAttribute))
             from used in GetSignature(member).SelectMany(Flatten)

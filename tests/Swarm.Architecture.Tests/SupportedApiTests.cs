@@ -10,7 +10,14 @@ namespace Swarm.Architecture.Tests;
 public sealed class SupportedApiTests
 {
     // Every project under these folders is checked. To cover a package, add its folder, such as "src/Swarm.SignalR".
-    private static readonly string[] Folders = ["samples"];
+    private static readonly string[] Folders =
+    [
+        "samples",
+        "src/Swarm.Hosting",
+        "src/Swarm.Jobs",
+        "src/Swarm.Jobs.Abstractions",
+        "src/Swarm.Jobs.Client",
+    ];
 
     private const string Library = """
         using System.ComponentModel;

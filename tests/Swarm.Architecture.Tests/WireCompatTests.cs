@@ -3,8 +3,8 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 
 namespace Swarm.Architecture.Tests;
 
@@ -16,7 +16,7 @@ public sealed partial class WireCompatTests
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
     private static readonly Dictionary<string, AllowedCallers> Roles = new(
-        new FeatureRoles([.. SwarmManager.DefaultFeatures, new ClaimFeature()]).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
+        new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
     );
 
     [Fact]

@@ -2,6 +2,7 @@
 using System.Reflection;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Jobs;
 using Swarm.Rpc;
 
 namespace Swarm.Ctl.Tests;
@@ -147,7 +148,7 @@ public sealed class CommandTests
                 NodeId = "n1",
                 State = isRunning ? Api.Ext.Claim.Types.State.Running : Api.Ext.Claim.Types.State.Waiting,
             };
-            await manager.WriteAsync(tx => Swarm.Manager.ClaimRecords.Write(tx, claim));
+            await manager.WriteAsync(tx => ClaimRecords.Write(tx, claim));
         }
 
         Assert.Matches(

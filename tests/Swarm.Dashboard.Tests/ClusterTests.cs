@@ -9,7 +9,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
@@ -54,7 +54,7 @@ public sealed class JobTests : IAsyncLifetime
         JobPage job = await ReadJobAsync(app, "bad", "bob");
         Assert.Equal("PermanentJobException ---> IOException", job.Job.Error);
         Assert.Contains(nameof(PayHandler), job.Runs[0].StackTrace, StringComparison.Ordinal);
-        Assert.DoesNotContain("at Swarm.Hosting.", job.Runs[0].StackTrace, StringComparison.Ordinal);
+        Assert.DoesNotContain("at Swarm.Jobs.", job.Runs[0].StackTrace, StringComparison.Ordinal);
         Assert.Equal(403, (await app.GetAsync("api/jobs?work=queue/pay&list=failed&error=a", "bob")).Status);
         Assert.Contains("visa-card", (await ReadJobAsync(app, "good", "ana")).Data!.Arguments, StringComparison.Ordinal);
     }

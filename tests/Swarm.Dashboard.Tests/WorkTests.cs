@@ -4,6 +4,7 @@ using System.Text.Json;
 using Swarm.Api.Objects;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;

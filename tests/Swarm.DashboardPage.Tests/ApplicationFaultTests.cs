@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
+using Swarm.Jobs;
 
 namespace Swarm.DashboardPage.Tests;
 

@@ -3,8 +3,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
-using Swarm.Hosting;
-using Swarm.Manager;
+using Swarm.Jobs;
 
 namespace Swarm.DashboardPage.Tests;
 

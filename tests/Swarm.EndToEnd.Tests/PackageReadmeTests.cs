@@ -2,6 +2,7 @@
 using System.Text.RegularExpressions;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 
 namespace Swarm.EndToEnd.Tests;
 
@@ -26,8 +27,12 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.EngineApi"] = "^listens$",
         ["Swarm.Gateway"] = "^listens$",
         ["Swarm.Hosting"] = "^(copy [12] is running\n){2}$",
+        ["Swarm.Jobs"] = "^confirmed order 7$",
+        ["Swarm.Jobs.Abstractions"] = "^confirmed order 7$",
+        ["Swarm.Jobs.Client"] = "^0 jobs are waiting$",
         ["Swarm.Manager"] = "^SWMTKN-1-",
         ["Swarm.Networking"] = @"^IPVS: \w+, nftables: (True|False), best balancer: ",
+        ["Swarm.Node"] = "^(replica [12] is running\n){2}$",
         ["Swarm.Raft"] = "^committed: set x 1$",
         ["Swarm.Raft.Hosting"] = "^result 42, value 42$",
         ["Swarm.Rpc"] = "^-----BEGIN CERTIFICATE-----",

@@ -280,10 +280,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/outbox.md",
             "FROM outbox",
-            (
-                "using Swarm.Hosting;",
-                "using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Swarm.Hosting;"
-            ),
+            ("using Swarm.Jobs;", "using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Swarm.Jobs;"),
             ("SendMail(int Order);", "SendMail(int Order);" + Handler),
             ("static async Task RelayAsync", program + "static async Task RelayAsync")
         );

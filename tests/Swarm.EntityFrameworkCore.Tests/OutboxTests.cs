@@ -5,7 +5,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore.Tests;
 

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests;
 

@@ -14,7 +14,7 @@ public sealed class SiteTests
             TestContext.Current.CancellationToken
         );
         Assert.Contains("docs/reference/guarantees.html", search, StringComparison.Ordinal);
-        Assert.Contains("api/Swarm.Hosting.IJobClient.html", search, StringComparison.Ordinal);
+        Assert.Contains("api/Swarm.Jobs.IJobClient.html", search, StringComparison.Ordinal);
         Assert.DoesNotContain("api/Swarm.Core.Internal", search, StringComparison.Ordinal);
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 

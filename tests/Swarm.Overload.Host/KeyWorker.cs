@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Core;
-using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 

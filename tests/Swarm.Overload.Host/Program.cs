@@ -3,7 +3,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Overload.Host;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);

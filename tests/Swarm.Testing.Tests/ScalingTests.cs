@@ -11,6 +11,7 @@ using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Store;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests;

@@ -8,6 +8,7 @@ using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -63,7 +64,7 @@ internal sealed class TestManager : IAsyncDisposable
                 Api.Ext.Backup.BindService(new BackupService(Writer, Time, "test 1.0", options: backups)),
                 Api.Ext.Revisions.BindService(new RevisionService(Writer, Admission)),
                 Api.Ext.Rebalancing.BindService(new RebalanceService(Writer, Time)),
-                Api.Ext.CustomResources.BindService(new CustomResourceService(Writer)),
+                Api.Ext.CustomResources.BindService(new CustomResourceService(Writer, new CustomResourceUsage())),
                 Api.Ext.Images.BindService(Images),
                 Api.Ext.Claims.BindService(_claims),
                 .. others ?? [],

@@ -4,6 +4,7 @@ using Load.Hosts;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Hosting;
+using Swarm.Jobs;
 
 namespace Load.ClaimLoad;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Load.Hosts;

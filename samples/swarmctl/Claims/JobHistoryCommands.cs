@@ -3,8 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 using Cause = Swarm.Api.Ext.ListJobCausesResponse.Types.Cause;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 

@@ -3,8 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Samples.Swarmctl;

@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
+using Swarm.Jobs;
 
 namespace Swarm.Samples.Swarmctl;
 

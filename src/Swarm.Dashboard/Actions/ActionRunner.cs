@@ -7,6 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
+using Swarm.Jobs;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

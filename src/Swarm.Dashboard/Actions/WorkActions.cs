@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api.Ext;
-using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
+using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Actions;

@@ -14,6 +14,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
+using Swarm.Jobs;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Details;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
+using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Details;

@@ -2,12 +2,11 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api.Ext;
-using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Http;
 using Swarm.Dashboard.Rows;
+using Swarm.Jobs;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 

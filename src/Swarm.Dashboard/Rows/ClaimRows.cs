@@ -2,8 +2,8 @@
 using System.Globalization;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
+using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Rows;

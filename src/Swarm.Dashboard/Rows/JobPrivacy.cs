@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.Dashboard.Rows;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Microsoft.Extensions.ServiceDiscovery;
-using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
 using Swarm.Core;
-using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

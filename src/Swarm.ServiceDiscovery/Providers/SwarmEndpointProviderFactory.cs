@@ -4,6 +4,7 @@ using System.Globalization;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

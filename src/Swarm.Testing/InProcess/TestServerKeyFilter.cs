@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
-using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.Testing;
 

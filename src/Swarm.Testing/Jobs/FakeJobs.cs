@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
-using Swarm.Core.Internal;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Testing;

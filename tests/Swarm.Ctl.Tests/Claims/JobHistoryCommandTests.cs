@@ -2,7 +2,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
-using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Samples.Swarmctl;
 using Swarm.Testing;
 

@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Grpc.Core.Interceptors;
 using Swarm.Api.Ext;
 using Swarm.Client;
-using Swarm.Manager;
+using Swarm.Jobs;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Ctl.Tests;

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;

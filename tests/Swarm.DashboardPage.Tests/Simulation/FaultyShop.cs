@@ -7,8 +7,7 @@ using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
 using Swarm.Api.Ext;
 using Swarm.DashboardPage.Tests.Browsing;
-using Swarm.Hosting;
-using Swarm.Manager;
+using Swarm.Jobs;
 using Swarm.Runtime;
 using Swarm.Testing;
 
@@ -67,7 +66,7 @@ public sealed class FaultyShop : IAsyncLifetime
     internal Task<Tab> OpenAsync(string page = "", ViewPortOptions? screen = null, bool isDark = false) =>
         Tab.OpenAsync(_browser, page.StartsWith("http", StringComparison.Ordinal) ? page : $"{Address}/swarm/#/{page}", screen, isDark);
 
-    internal Task WaitAsync(string queue, Func<Client.WorkSummary, bool> condition) =>
+    internal Task WaitAsync(string queue, Func<WorkSummary, bool> condition) =>
         Eventually.TrueAsync($"the jobs of {queue} have their states", async () =>
             condition(await Cluster.Client.Work.ResolveAsync(queue))
         );

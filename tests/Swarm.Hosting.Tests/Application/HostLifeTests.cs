@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;

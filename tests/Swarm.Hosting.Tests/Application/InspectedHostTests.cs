@@ -6,6 +6,7 @@ using System.Runtime.Loader;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Swarm.Jobs;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Runtime;
 

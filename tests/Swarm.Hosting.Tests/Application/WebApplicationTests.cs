@@ -12,6 +12,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

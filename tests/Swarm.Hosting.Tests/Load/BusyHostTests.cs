@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests.Load;
 

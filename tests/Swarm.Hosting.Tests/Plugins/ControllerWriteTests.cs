@@ -61,8 +61,7 @@ public sealed class ControllerWriteTests
     }
 
     [Fact]
-    public void Update_CopyThatWentStaleInTheSameEntry_IsRejected() =>
-        Rejects(ControlRules.ObjectSequence, static tx =>
+    public void Update_CopyThatWentStaleInTheSameEntry_IsRejected() => Rejects(ControlRules.ObjectSequence, static tx =>
         {
             CreateAll(tx);
             Service stale = Web(tx);

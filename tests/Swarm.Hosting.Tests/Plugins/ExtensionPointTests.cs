@@ -7,6 +7,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Runtime;

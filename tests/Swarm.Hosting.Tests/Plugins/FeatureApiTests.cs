@@ -133,15 +133,13 @@ public sealed class FeatureApiTests
     {
         using NoteWorld world = new NoteWorld().With("leader");
 
-        world.Await(
-            world.Context.SubmitAsync("test", static tx =>
+        world.Await(world.Context.SubmitAsync("test", static tx =>
             {
                 Resource note = NoteFeature.Create("note");
                 tx.Create(note);
                 note.Annotations.Labels["written"] = "yes";
                 tx.Get<Resource>("note")!.Annotations.Labels["read"] = "yes";
-            })
-        );
+            }));
 
         Assert.Empty(world.State.Get<Resource>("note")!.Annotations.Labels);
     }

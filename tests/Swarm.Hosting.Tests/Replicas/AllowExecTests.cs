@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests.Work;
 

@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;

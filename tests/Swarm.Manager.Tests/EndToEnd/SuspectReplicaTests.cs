@@ -93,8 +93,7 @@ public sealed class SuspectReplicaTests
         MakeManagerReady(PeerNodes.Persistent);
         world.Until(() => GetPhase(world, id) == SuspectPhase.Probation, seconds: 2);
 
-        void MakeManagerReady(string kind) =>
-            Write(world, tx =>
+        void MakeManagerReady(string kind) => Write(world, tx =>
             {
                 Node node = tx.Get<Node>(world.Bootstrap.Node.NodeId)!.Clone();
                 node.Description = new() { Engine = new() { Labels = { [PeerNodes.Label] = kind } } };

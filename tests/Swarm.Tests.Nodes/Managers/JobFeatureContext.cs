@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Jobs;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Tests;
@@ -11,7 +11,7 @@ internal static class JobFeatureContext
     /// <summary>Creates a context for running the job services without a manager. Only its store members work.</summary>
     public static FeatureContext Create(StoreWriter writer)
     {
-        var feature = new ClaimFeature();
+        var feature = new JobsFeature();
         var managers = new ManagerStatusList();
         var store = new ManagerContext(
             Options: null!,

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
@@ -238,7 +239,7 @@ internal sealed class ReplicatedStores
                 Host.Create("forwarding")
             )
             {
-                IdempotentMethods = new ClaimFeature().IdempotentMethods,
+                IdempotentMethods = new JobsFeature().IdempotentMethods,
             };
             Health.SetCheck(HealthService.Raft, () => Proposer.Failure is null);
             Health.SetCheck(HealthService.ControlApi, () => Forwarding.HasLeader);
@@ -255,7 +256,7 @@ internal sealed class ReplicatedStores
                 ],
                 credentials,
                 rpc,
-                new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new ClaimFeature()]).Of }
+                new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of }
             );
             leases.Start();
             claims.Start();

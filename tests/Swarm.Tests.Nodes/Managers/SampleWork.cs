@@ -6,7 +6,7 @@ using Grpc.Core.Interceptors;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Manager;
+using Swarm.Jobs;
 using Swarm.Store;
 using State = Swarm.Api.Ext.Claim.Types.State;
 

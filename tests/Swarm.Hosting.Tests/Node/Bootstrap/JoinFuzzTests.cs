@@ -8,6 +8,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
@@ -81,7 +82,7 @@ public sealed class JoinFuzzTests
                         EnabledFeatures =
                         [
                             .. SwarmManager.DefaultFeatures,
-                            new Swarm.Manager.Internal.ClaimFeature(),
+                            new JobsFeature(),
                             new FormationFeature(formation.Serve(new(CreateCredentials()), static () => new())),
                         ],
                     },

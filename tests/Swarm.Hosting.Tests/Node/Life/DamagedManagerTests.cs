@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using Swarm.Api;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
@@ -83,7 +84,7 @@ public sealed class ClusterMetricsTests : IDisposable
             SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
             await node.Manager!.Writer.SubmitAsync(
                 "test",
-                static tx => Swarm.Manager.ClaimTransaction.Run(tx, AddJob),
+                static tx => ClaimTransaction.Run(tx, AddJob),
                 TestContext.Current.CancellationToken
             );
 
@@ -92,12 +93,12 @@ public sealed class ClusterMetricsTests : IDisposable
             Assert.Equal([0], Read(Metric, node, ("work", Job), ("state", "running")));
             Assert.Equal([1], Read(Metric, node, ("work", Job), ("state", "failed")));
 
-            static void AddJob(Swarm.Manager.ClaimTransaction claims)
+            static void AddJob(ClaimTransaction claims)
             {
-                Swarm.Manager.ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
-                claims.Enqueue(Core.Internal.JobClaims.Create(Job, "a", new()));
-                claims.Enqueue(Core.Internal.JobClaims.Create(Job, "b", new()));
-                claims.End(Core.Internal.JobClaims.Create(Job, "c", new()), Api.Ext.Claim.Types.State.Failed);
+                ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
+                claims.Enqueue(JobClaims.Create(Job, "a", new()));
+                claims.Enqueue(JobClaims.Create(Job, "b", new()));
+                claims.End(JobClaims.Create(Job, "c", new()), Api.Ext.Claim.Types.State.Failed);
             }
         });
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

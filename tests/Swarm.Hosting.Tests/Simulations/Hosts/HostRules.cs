@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Store;
 

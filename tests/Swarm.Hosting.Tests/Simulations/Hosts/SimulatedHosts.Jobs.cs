@@ -4,7 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Testing;
 

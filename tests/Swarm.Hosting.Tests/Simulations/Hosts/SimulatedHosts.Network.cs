@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Hosts;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Hosting.Tests.Claims;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Raft;
 using Swarm.Runtime;
@@ -42,7 +43,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         // With a short delay, managers are replaced during other faults.
         _replacementDelay = TimeSpan.FromSeconds(Pick(20, 20, 30, 30, 45, 60, 60, 300));
         Authority = new SimulatedAuthority(Loop);
-        Shop = new Claims.SimulatedShop(Loop);
+        Shop = new SimulatedShop(Loop);
         Sharing = new SimulatedSharing(this);
         Broadcast = new SimulatedBroadcast(Loop, () => Shop.IsOpen);
         _rules = new HostRules(this, _managers);
@@ -65,7 +66,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     public SimulatedApplication Application { get; } = new();
 
-    public Claims.SimulatedShop Shop { get; }
+    public SimulatedShop Shop { get; }
 
     public SimulatedSharing Sharing { get; }
 
@@ -348,10 +349,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         {
             foreach (string key in work.QuarantinedKeys)
             {
-                if (
-                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.HasDied)
-                    >= Core.Internal.ClaimLimits.MaxDeaths
-                )
+                if (ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.HasDied) >= ClaimLimits.MaxDeaths)
                 {
                     _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Work.RetryAsync(work.Work, key));
                 }

@@ -139,7 +139,7 @@ public sealed class SimulatedHostsTests
 
         _ = first
             .Host.Create("seed")
-            .RunAsync(() => Claims.SimulatedShop.EnqueueReportAsync(first.Program.Services, "seed", default, crashes: false));
+            .RunAsync(() => SimulatedShop.EnqueueReportAsync(first.Program.Services, "seed", default, crashes: false));
 
         Assert.True(hosts.Loop.RunUntil(() => hosts.Shop.Reports > 0, TimeSpan.FromSeconds(15)));
         Assert.Equal(3, first.Node.Life.Consensus!.Node.Members.Voters.Count);

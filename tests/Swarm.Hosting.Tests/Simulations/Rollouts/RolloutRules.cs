@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Tests.Claims;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Runtime;

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Rollouts;
@@ -288,10 +289,7 @@ public sealed class TwoClustersTests
         public void AssertKeptJobs() =>
             Assert.All([Older, Younger], numbers =>
                 Assert.NotNull(
-                    Manager.ClaimRecords.FindClaim(
-                        FindLeader(numbers)!.Node.Manager!.Writer.Committed,
-                        Core.Internal.ClaimIds.Of("queue/note", "kept")
-                    )
+                    ClaimRecords.FindClaim(FindLeader(numbers)!.Node.Manager!.Writer.Committed, ClaimIds.Of("queue/note", "kept"))
                 )
             );
 

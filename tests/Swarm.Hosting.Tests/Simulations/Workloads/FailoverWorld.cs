@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Jobs;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
@@ -75,7 +76,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
     {
         foreach (SimulatedMachine node in Machines.OrderBy(n => n != holder))
         {
-            Claims.LeaderOnlyRunner.Start(
+            LeaderOnlyRunner.Start(
                 ["work"],
                 failures => node.Node.Life.Router.Connect(failures, isVital: true),
                 WorkAsync,

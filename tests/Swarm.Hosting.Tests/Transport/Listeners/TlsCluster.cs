@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -67,7 +67,7 @@ internal sealed class TlsCluster
         );
     }
 
-    internal static FeatureRoles Roles { get; } = new([.. SwarmManager.DefaultFeatures, new ClaimFeature()]);
+    internal static FeatureRoles Roles { get; } = new([.. SwarmManager.DefaultFeatures, new JobsFeature()]);
 
     /// <summary>
     /// Creates a service for each service definition of the API. Each method returns the role, the id and the address of its caller.
@@ -111,7 +111,7 @@ internal sealed class TlsCluster
             : throw new InvalidOperationException("no answer");
     }
 
-    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new ClaimFeature().VitalMethods;
+    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new JobsFeature().VitalMethods;
 
     public async Task<RpcServer> ServeAsync(
         Action<RpcServerOptions>? set = null,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Jobs;
 using Swarm.Manager.Internal;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Jobs;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-using System.Text.Json.Serialization;
-
-namespace Swarm.Hosting;
-
-[JsonSerializable(typeof(EmptyJob))]
-internal sealed partial class EmptyJobJson : JsonSerializerContext;

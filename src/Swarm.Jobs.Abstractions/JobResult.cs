@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Swarm.Jobs;
+
+/// <summary>What a job that has succeeded gives to the callers that wait for it. Immutable.</summary>
+/// <remarks>Unlike a result from the host, an instance that you create does not deserialize members without a public setter.</remarks>
+public class JobResult
+{
+    internal const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+
+    internal static readonly JobResult Empty = new();
+
+    private static JsonSerializerOptions? _options;
+
+    /// <summary>Gets the text of <see cref="JobAttempt.SetResultText"/>. Empty if the handler has set none.</summary>
+    public string Text { get; init; } = "";
+
+    /// <summary>Reads the value of <see cref="JobAttempt.SetResult{T}(T)"/>.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <returns>The result.</returns>
+    /// <exception cref="InvalidOperationException">The handler has set no result.</exception>
+    /// <exception cref="JsonException">The result is not JSON of this type.</exception>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public virtual T? Read<T>() => Read(GetTypeInfo<T>());
+
+    /// <summary>Reads the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <param name="json">Converts the result.</param>
+    /// <returns>The result.</returns>
+    /// <exception cref="InvalidOperationException">The handler has set no result.</exception>
+    /// <exception cref="JsonException">The result is not JSON of this type.</exception>
+    public T? Read<T>(JsonTypeInfo<T> json) =>
+        Text.Length > 0
+            ? JsonSerializer.Deserialize(Text, json)
+            : throw new InvalidOperationException("The job has no result. Call JobAttempt.SetResult in its handler.");
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    internal static JsonTypeInfo<T> GetTypeInfo<T>() => (JsonTypeInfo<T>)(_options ??= CreateOptions()).GetTypeInfo(typeof(T));
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    private static JsonSerializerOptions CreateOptions()
+    {
+        var options = new JsonSerializerOptions
+        {
+            IncludeFields = true,
+            RespectRequiredConstructorParameters = true,
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        };
+        options.MakeReadOnly(populateMissingResolver: true);
+        return options;
+    }
+}

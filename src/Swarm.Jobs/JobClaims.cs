@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>Creates and inspects job claims. Thread-safe.</summary>
+internal static class JobClaims
+{
+    /// <summary>Creates a waiting job that shares no mutable state with its spec.</summary>
+    public static Claim Create(string work, string id, JobSpec spec)
+    {
+        var claim = new Claim
+        {
+            Work = work,
+            Key = id,
+            Job = new(),
+        };
+        Apply(claim, spec);
+        return claim;
+    }
+
+    /// <summary>Overwrites everything that a caller chooses for a job.</summary>
+    public static void Apply(Claim claim, JobSpec spec)
+    {
+        claim.DelayMs = spec.DelayMs;
+        JobRecord job = claim.Job;
+        job.Arguments = spec.Arguments;
+        job.Headers = spec.Headers;
+        job.Group = spec.Group;
+        job.Partition = spec.Partition;
+        job.Priority = spec.Priority;
+        job.RunAtMs = spec.RunAtMs;
+        job.KeepMs = spec.KeepMs;
+        job.TraceParent = spec.TraceParent;
+        job.AddId = spec.AddId;
+    }
+
+    /// <summary>Gets whether no group, batch, schedule or other job waits for the end of a job.</summary>
+    public static bool IsIndependent(this Claim claim) =>
+        claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
+
+    /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
+    public static int CountLostHosts(this Claim claim) =>
+        claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Jobs;
+using Swarm.Manager;
+using Swarm.Runtime;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds the job system to a node, or a job client to an application without one.</summary>
+public static class JobServiceCollectionExtensions
+{
+    /// <summary>Lets this node store and assign jobs, keys and locks while it leads. Every manager needs it if the cluster uses them.</summary>
+    /// <remarks><c>AddSwarmNode</c> calls this method, and so does adding a queue, keyed work or locks. Calling it again has no effect.</remarks>
+    public static ISwarmBuilder AddJobs(this ISwarmBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+
+        // AddManagerFeature would also add an executor, and hide the mistake of a node that has nothing to do.
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, JobsFeature>());
+        return builder;
+    }
+
+    /// <summary>
+    /// Lets an application enqueue jobs without joining the cluster or having a state directory. Add its queues to the returned builder
+    /// with <c>AddJobSender</c>. It can also look up jobs, but cannot wait for them or list them.
+    /// </summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="file">A client file, for example from <c>swarmctl client create NAME --enqueue-only</c>.</param>
+    /// <returns>A builder for adding senders and middleware.</returns>
+    /// <exception cref="InvalidOperationException">The application has a node. If it has handlers or other work, resolving a client throws.</exception>
+    public static ISwarmBuilder AddSwarmJobClient(this IServiceCollection services, ClientFile file)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(file);
+        if (services.Any(static s => s.ServiceType == typeof(SwarmNode)))
+        {
+            throw new InvalidOperationException("A program with a node needs no client file. Remove AddSwarmJobClient, or AddSwarmNode.");
+        }
+
+        services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
+        services.AddSingleton<JobSink>(s =>
+            s.GetServices<ClaimWork>().FirstOrDefault(static work => work.IsOffered) is { } work
+                ? throw new InvalidOperationException(
+                    $"This process is not a cluster node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. Use AddJobSender, or AddSwarmNode."
+                )
+                : new RemoteJobSink(SwarmClient.Connect(file))
+        );
+        return new ClientBuilder(services);
+    }
+
+    private sealed record ClientBuilder(IServiceCollection Services) : ISwarmBuilder;
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+
+namespace Swarm.Jobs;
+
+// Expired leases, crash suspects and quarantines. See "Lost hosts" in the README.
+internal sealed partial class ClaimController : ISuspectSource
+{
+    // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
+    private const int QuarantinesBeforePause = 3;
+
+    // The leases whose deaths failed or quarantined work has caused. If a new leader loses them, the other suspects only stay isolated.
+    private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
+
+    public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        bool isComplete = false;
+        try
+        {
+            isComplete = TryCatchUp(context) && TryStartSuspectJobs(context);
+        }
+        catch (SwarmException e)
+        {
+            // As in Reconcile, a restart would only hit the same record again.
+            context.ReportError(e);
+        }
+
+        SuspectPlacement.Report(_index.Hosts.Values, nodes);
+        return isComplete;
+    }
+
+    // Nothing may be placed until it is known which claims are suspects.
+    private bool TryCatchUp(IControllerContext context) =>
+        _index.TryLoadClaims(context.Head, context.Time) && _index.GivenUpLeases.TryProcessAll(context, TryEndLease) && TryAcquit(context);
+
+    private bool TryEndLease(IControllerContext context, string leaseId)
+    {
+        if (!_index.Hosts.TryGetValue(leaseId, out HostIndex? host))
+        {
+            return true;
+        }
+
+        if (!TryMoveLongClaims(context, host))
+        {
+            return false;
+        }
+
+        if (!host.Lease.HasEnded)
+        {
+            return true;
+        }
+
+        LogEnd(context, host);
+        HostLoss loss = host.Loss ??= HostLoss.Of(host);
+        if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
+        {
+            return false;
+        }
+
+        Fate fate = FindFate(host);
+        if (fate != Fate.Unknown && !context.TryChangeAll(host.Lost, Settle))
+        {
+            return false;
+        }
+
+        if (host.Claims.Count + host.Lost.Count > 0)
+        {
+            return true;
+        }
+
+        if (ClaimRecords.FindLease(context.Head, leaseId) is not null && !context.TryUpdate(tx => ClaimRecords.RemoveLease(tx, leaseId)))
+        {
+            return false;
+        }
+
+        _index.Hosts.Remove(leaseId);
+        return true;
+
+        void TakeBack(ClaimTransaction claims, Claim claim)
+        {
+            if (host.Fate == Fate.Survived)
+            {
+                claims.Release(claim);
+            }
+            else
+            {
+                claims.ReleaseFromLostHost(claim, loss);
+            }
+        }
+
+        void Settle(ClaimTransaction claims, Claim claim)
+        {
+            if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
+            {
+                // A new poison job can cause the crash that quarantines a key, so that crash acquits nobody.
+                _explainedDeaths.UnionWith(
+                    ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds
+                );
+            }
+
+            claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
+        }
+    }
+
+    // If the node continues with an earlier lease, this one belonged to a copy of its directory. No later lease would tell its fate.
+    private Fate FindFate(HostIndex host) =>
+        host.Fate == Fate.Unknown
+        && _index.Hosts.Values.Any(other =>
+            other.Lease is { HasEnded: false, IsReplaced: false } && other.Lease.NodeId == host.Lease.NodeId
+        )
+            ? Fate.Survived
+            : host.Fate;
+
+    private bool TryAcquit(IControllerContext context)
+    {
+        if (_replicas.HasNewCulprit)
+        {
+            // A replica does not know the leases of its hosts. Acquitting too many jobs is safe, because each is acquitted only once.
+            _explainedDeaths.UnionWith(_index.WithDeaths.SelectMany(static claim => claim.DeadLeaseIds));
+            _replicas.HasNewCulprit = false;
+        }
+
+        if (_explainedDeaths.Count == 0)
+        {
+            return true;
+        }
+
+        IEnumerable<ClaimEntry> innocent = _index.WithDeaths.Where(claim => _explainedDeaths.Overlaps(claim.DeadLeaseIds));
+        if (!context.TryChangeAll(innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
+        {
+            return false;
+        }
+
+        _explainedDeaths.Clear();
+        return true;
+    }
+
+    // The process has returned. It still runs these jobs, or reports their end.
+    private bool TryMoveLongClaims(IControllerContext context, HostIndex host)
+    {
+        HostLease lost = host.Lease;
+        HostLease? next = _index
+            .Hosts.Values.Select(static other => other.Lease)
+            .Where(lease =>
+                lease is { HasEnded: false, IsStarting: false }
+                && lease.NodeId == lost.NodeId
+                && lease.ProcessId == lost.ProcessId
+                && lease.Number > lost.Number
+            )
+            .MaxBy(static lease => lease.Number);
+        return next is null
+            || context.TryChangeAll(host.Claims.Where(static claim => claim.IsLong), (claims, claim) =>
+                claims.Write(claim.WithLeaseId(next.Id))
+            );
+    }
+
+    private static void LogEnd(IControllerContext context, HostIndex host)
+    {
+        if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
+        {
+            string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
+            context.Log($"a lease of the host {node} has expired. Its keys, jobs and locks get new holders");
+        }
+
+        host.IsEndKnown = true;
+    }
+
+    // Suspect jobs and trials exclude each other. Jobs go first, because most finish at once, while trials follow each other without a gap.
+    private bool TryStartSuspectJobs(IControllerContext context) =>
+        _index
+            .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })
+            .ToList()
+            .TrueForAll(work => TryCheck(context, work.Id));
+
+    private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
+    {
+        return work.Quarantined.Count == 0
+            || context.TryChangeAll(work.Quarantined.Where(IsOver), static (claims, claim) => claims.EndQuarantine(claim));
+
+        bool IsOver(ClaimEntry claim) =>
+            claim.Due <= context.Now
+            || (
+                CrashPolicy.IsReplaced(
+                    ClaimRecords.FindClaim(context.Head, claim.Id)?.Crashes?.SuspectBuild ?? "",
+                    context.Head.All<Node>()
+                )
+                && _index.Hosts.Values.Any(host =>
+                    host.Offers(work) && CrashPolicy.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
+                )
+            );
+    }
+
+    private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
+        work.Suspects.Count == 0
+            ? null
+            : new SuspectPlacement(_index.Hosts.Values, _replicas.OnProbation, context.Head, _managers.Members)
+            {
+                HasOtherNodes = _index
+                    .Hosts.Values.Where(host => host.HasCode(work))
+                    .DistinctBy(static host => host.Lease.NodeId)
+                    .Skip(1)
+                    .Any(),
+                AreTrialsPaused =
+                    work.Quarantined.Count >= QuarantinesBeforePause
+                    && work.Quarantined.Any(claim => CrashPolicy.IsRecent(claim.SinceMs, context.Now.ToUnixTimeMilliseconds())),
+            };
+}

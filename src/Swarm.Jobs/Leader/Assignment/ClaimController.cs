@@ -1,0 +1,489 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>Gives waiting claims to hosts, takes back the claims of ended leases, and deletes what has expired. Not thread-safe.</summary>
+/// <remarks>Each method whose name begins with Try returns false if the turn has no room for more writes.</remarks>
+internal sealed partial class ClaimController : IController
+{
+    private const string SpreadingTimer = "spreading";
+    private const int MaxNamedKeys = 3;
+
+    // A deployment or an outage must not remove work. Work that was removed from the code must not stay for ever.
+    private static readonly TimeSpan UnusedWorkTime = TimeSpan.FromDays(1);
+
+    // So many ended jobs are deleted in one log entry.
+    private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
+
+    // The status of the managers and the space of other work are no inputs of a work.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
+
+    // A deployment or the replacement of a manager is shorter.
+    private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
+
+    private readonly KeySpreading _spreading = new();
+    private readonly Queue<(Api.IStoreObject Subject, Exception Error)> _unreadable = new();
+    private readonly ClaimIndex _index;
+    private readonly ReplicaIndex _replicas;
+    private readonly ManagerStatusList _managers;
+
+    public ClaimController(ManagerStatusList managers)
+    {
+        _index = new ClaimIndex(_spreading);
+        _managers = managers;
+        _replicas = new ReplicaIndex(_index.Hosts.Values);
+    }
+
+    public string Name => "claims";
+
+    /// <summary>Gets the index, for reports.</summary>
+    public ClaimIndex Index => _index;
+
+    public void Initialize(IControllerInitContext context)
+    {
+        _index.Initialize(context.Head);
+        _replicas.Initialize(context.Head);
+    }
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        try
+        {
+            _index.OnChanged(change, head);
+            _replicas.OnChanged(change);
+        }
+        catch (Exception e)
+        {
+            _unreadable.Enqueue((change.Subject, e));
+        }
+    }
+
+    // An escaping exception restarts the controller, which would hit the same record again and hold up every queue.
+    public bool Reconcile(IControllerContext context)
+    {
+        while (_unreadable.TryDequeue(out var skipped))
+        {
+            _ = context.TrySkip(skipped.Subject, skipped.Error);
+        }
+
+        try
+        {
+            return RunTurn(context);
+        }
+        catch (SwarmException e)
+        {
+            context.ReportError(e);
+            return false;
+        }
+    }
+
+    private bool RunTurn(IControllerContext context)
+    {
+        foreach (string timer in context.DueTimers)
+        {
+            _index.ChangedWork.Add(timer);
+        }
+
+        bool isDone =
+            TryCatchUp(context)
+            && TrySpread(context)
+            && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
+            && TryShortenHistory(context)
+            && TryCheckAllWork(context)
+            && TryShortenHistory(context);
+        return !isDone || _index.EndedPredecessors.Count > 0;
+    }
+
+    private static void SetTimer(IControllerContext context, string key, params DateTimeOffset?[] times)
+    {
+        if (times.Where(time => time > context.Now).Min() is { } next)
+        {
+            context.SetTimer(key, next);
+        }
+        else
+        {
+            context.CancelTimer(key);
+        }
+    }
+
+    private static bool TryCreateFixedKeys(IControllerContext context, WorkIndex work, WorkStatus status)
+    {
+        int wanted = work.Rules.IsSingleton ? 1 : (int)status.Shards;
+        while (work.Total < wanted)
+        {
+            if (!context.TryUpdateClaims(CreateSome))
+            {
+                return false;
+            }
+        }
+
+        return true;
+
+        void CreateSome(ClaimTransaction claims)
+        {
+            for (int shard = 0; shard < wanted && !claims.IsFull; shard++)
+            {
+                var claim = new Claim
+                {
+                    Work = work.Id,
+                    Key = shard.ToString(CultureInfo.InvariantCulture),
+                    Keyed = new(),
+                };
+                if (ClaimRecords.FindClaim(claims.Store, ClaimIds.Of(claim)) is null)
+                {
+                    claims.Enqueue(claim);
+                }
+            }
+        }
+    }
+
+    private bool TryDeleteOld(IControllerContext context, WorkIndex work, SortedSet<ClaimEntry> ended, TimeSpan? delay)
+    {
+        if (!(ended.Min?.Due + delay <= context.Now - DeletionDelay))
+        {
+            return true;
+        }
+
+        return context.TryChangeAll(ended.TakeWhile(CanDelete), static (claims, claim) =>
+        {
+            // The followers of a failed job still wait for it.
+            if (claim.State == State.Failed)
+            {
+                claims.Delete(claim);
+            }
+            else
+            {
+                claims.Remove(claim);
+            }
+        });
+
+        // A schedule and the followers must first see how the job has ended.
+        bool CanDelete(ClaimEntry entry) =>
+            entry.Due + delay <= context.Now
+            && !(entry.ScheduleId is { } id && work.Schedules.Changed.Contains(id))
+            && !_index.EndedPredecessors.Contains(entry.Id);
+    }
+
+    private bool TryExpire(IControllerContext context, WorkIndex work)
+    {
+        _index.PostponeRateUses(work, context.Time);
+        while (work.Expiring.Min is { } first && first.Due <= context.Now)
+        {
+            if (!context.TryUpdateClaims(ExpireSome))
+            {
+                return false;
+            }
+        }
+
+        return work.MustEnd.Count == 0 || context.TryChangeAll(work.MustEnd, static (claims, job) => claims.End(job, State.Cancelled));
+
+        void ExpireSome(ClaimTransaction claims)
+        {
+            foreach (RecordEntry record in work.Expiring.TakeWhile(record => record.Due <= context.Now && !claims.IsFull))
+            {
+                if (record is RecordEntry.Batch)
+                {
+                    JobLinks.EndBatch(claims, record.Id);
+                }
+                else
+                {
+                    claims.RemoveRecord(record.Id);
+                }
+            }
+        }
+    }
+
+    private bool TryShortenHistory(IControllerContext context)
+    {
+        if (!_index.HasWrites)
+        {
+            return true;
+        }
+
+        long limit = ClaimRecords.GetSpace(context.Head, _managers.Members).GetHistoryLimit(_index.JobBytes + _index.OtherBytes);
+        while (_index.History.FindSurplus(context.Now, limit) is { Count: > 0 } surplus)
+        {
+            if (!context.TryUpdateClaims(claims => surplus.ForEach(claims.RemoveRecord)))
+            {
+                return false;
+            }
+        }
+
+        _index.HasWrites = false;
+        return true;
+    }
+
+    private bool TryTellFollowers(IControllerContext context, string id) => JobLinks.TryTellFollowers(context, _index, id);
+
+    private bool TrySpread(IControllerContext context)
+    {
+        while (_spreading.GetMoves(_index.Work.Values, _index.Hosts.Values, context.Now) is { Count: > 0 } moves)
+        {
+            if (!moves.TrueForAll(move => TryRequestMove(context, move)))
+            {
+                return false;
+            }
+        }
+
+        SetTimer(context, SpreadingTimer, _spreading.NextTimer);
+        return true;
+    }
+
+    private bool TryRequestMove(IControllerContext context, ClaimEntry move)
+    {
+        ClaimEntry? current = _index.Claims.GetValueOrDefault(move.Id);
+        bool canMove = current is { IsStopping: false, HasReturned: false } && current.LeaseId == move.LeaseId;
+        if (canMove && !context.TryUpdateClaims(claims => claims.Write(claims.Find(move.Id)!.WithStop(Claim.Types.Stop.Move))))
+        {
+            return false;
+        }
+
+        _spreading.OnRequested(canMove, context.Now);
+        return true;
+    }
+
+    private bool TryCheckAllWork(IControllerContext context)
+    {
+        if (_index.ChangedWork.TryProcessAll(context, TryCheck))
+        {
+            return true;
+        }
+
+        // A long queue must not use all turns.
+        _index.ChangedWork.Rotate();
+        return false;
+    }
+
+    private bool TryCheck(IControllerContext context, string id)
+    {
+        if (_index.Work.GetValueOrDefault(id) is not { Status: { } status } work)
+        {
+            return true;
+        }
+
+        bool hasHost = _index.Hosts.Values.Any(host => host.Offers(work));
+        work.UnusedSince = hasHost ? null : work.UnusedSince ?? context.Now;
+
+        bool hasSpace = work.Schedules.Count == 0 || !IsOverfull(context, work);
+        if (work.Rules.IsJob && !status.IsRemoved && !TryPrepareJobs(context, work, hasSpace))
+        {
+            return false;
+        }
+
+        TimeSpan? keepFailed = FindFailedRetention(work);
+        if (!TryDeleteOld(context, work, work.Ended, TimeSpan.Zero) || !TryDeleteOld(context, work, work.Failed, keepFailed))
+        {
+            return false;
+        }
+
+        bool hasSchedules = work.Schedules.Count > (work.Schedules.Declared is null ? 0 : 1);
+        bool hasNoData = (work.Total == 0 && !hasSchedules) || work.Rules.IsSingleton;
+        if (status.IsRemoved || (hasNoData && work.UnusedSince + UnusedWorkTime <= context.Now))
+        {
+            return TryRemove(context, work);
+        }
+
+        work.EndDelays(context.Now);
+        if (
+            !TryEndQuarantines(context, work)
+            || (work is { Rules.IsEndless: true, Suspects.Count: > 0 } && !TryStartSuspectJobs(context))
+            || !TryCreateFixedKeys(context, work, status)
+            || !(status.IsPaused || TryGrant(context, work))
+        )
+        {
+            return false;
+        }
+
+        WorkStatus next = work.Status.Clone();
+        SetWaitReasons(context, work, next);
+        bool needsRecheck = work.Suspects.Count + work.Quarantined.Count > 0 || next.WaitReason == WaitReason.NoSpace || !hasSpace;
+        SetTimer(
+            context,
+            id,
+            work.Schedules.NextDue,
+            work.Expiring.Min?.Due,
+            work.GroupHeldUpSince + StuckTime,
+            work.NextDelayEnd,
+            work.Ended.Min?.Due + DeletionDelay,
+            work.Failed.Min?.Due + keepFailed + DeletionDelay,
+            work.UnusedSince + UnusedWorkTime,
+            work.BlockedSince + StuckTime,
+            needsRecheck ? context.Now + RecheckInterval : null
+        );
+        bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
+        return TryWriteStatus(context, work, next) && !hasMoreSchedules;
+    }
+
+    private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
+    {
+        work.Ready.SetLimits(ClaimPlacement.FindLimits(work, _index.Hosts.Values));
+        return JobScheduler.TryDeclare(context, work, _index.Hosts.Values)
+            && JobScheduler.TryAdvance(context, work, hasSpace)
+            && TryExpire(context, work);
+    }
+
+    private TimeSpan? FindFailedRetention(WorkIndex work)
+    {
+        HostIndex? newest =
+            work.Failed.Count == 0 ? null : _index.Hosts.Values.Where(host => host.Offers(work)).MaxBy(static host => host.Lease.Position);
+        return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
+    }
+
+    // Only results and failures make queues grow as they run. The retention of results ends, and failures have their handler.
+    private bool LacksSpace(IControllerContext context, WorkIndex work) =>
+        (work.ResultBytes > work.Bytes / 10 && IsOverfull(context, work))
+        || (_index.Work.GetValueOrDefault(work.FailureQueue) is { Status.HandlesFailures: true } failures && IsOverfull(context, failures));
+
+    private bool IsOverfull(IControllerContext context, WorkIndex work) =>
+        ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
+
+    private void SetWaitReasons(IControllerContext context, WorkIndex work, WorkStatus status)
+    {
+        status.WaitReason = work.Ready.Count == 0 ? WaitReason.None : Explain(work.Ready.First);
+        status.SuspectWaitReason = work.Suspects.Count == 0 ? WaitReason.None : Explain(work.Suspects.Min);
+        WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
+        WaitReason lasting = Array.Find(reasons, reason => work.Rules.IsJob ? MayNeverEnd(reason) : reason == WaitReason.Quorum);
+        work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
+        bool isStuck = status.StuckReason is not (WaitReason.None or WaitReason.Group) || work.BlockedSince + StuckTime <= context.Now;
+        status.StuckReason = isStuck ? lasting : WaitReason.None;
+        if (status.StuckReason == WaitReason.None && work.GroupHeldUpSince + StuckTime <= context.Now)
+        {
+            status.StuckReason = WaitReason.Group;
+        }
+
+        WaitReason Explain(ClaimEntry? first)
+        {
+            if (status.IsPaused)
+            {
+                return WaitReason.Paused;
+            }
+
+            return LacksSpace(context, work)
+                ? WaitReason.NoSpace
+                : ClaimPlacement.FindWaitReason(
+                    work,
+                    first,
+                    _index.Hosts.Values,
+                    first?.Suspicions > 0 ? CreateSuspectPlacement(context, work) : null
+                );
+        }
+
+        static bool MayNeverEnd(WaitReason reason) =>
+            reason is WaitReason.NoHost or WaitReason.NoReadyHost or WaitReason.Quorum or WaitReason.LostHosts;
+    }
+
+    private bool TryGrant(IControllerContext context, WorkIndex work)
+    {
+        if (work.Rules.IsHeldByCaller)
+        {
+            return context.TryChangeAll(work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
+                && context.TryChangeAll(work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Busy)));
+        }
+
+        while (
+            work.Ready.Count + work.Suspects.Count > 0
+            && !LacksSpace(context, work)
+            && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context) is { Count: > 0 } plan
+        )
+        {
+            if (!context.TryUpdateClaims(claims => Grant(claims, plan)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
+    {
+        foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
+        {
+            claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Ready.Permit);
+        }
+    }
+
+    private bool TryWriteStatus(IControllerContext context, WorkIndex work, WorkStatus status)
+    {
+        // A request for a busy lock counts toward the lock limit until its host has seen the answer.
+        status.Waiting = work.Count(State.Waiting) + work.Count(State.Busy);
+        status.Running = work.Count(State.Running);
+        status.Failed = work.Count(State.Failed);
+        status.QuarantinedKeys.Clear();
+        foreach (ClaimEntry claim in work.Quarantined.Take(MaxNamedKeys))
+        {
+            status.QuarantinedKeys.Add(claim.Id[(work.Id.Length + 1)..]);
+        }
+
+        status.Retained = (uint)work.Ended.Count;
+        status.Bytes = work.Bytes;
+        status.Schedules = (uint)work.Schedules.Count;
+        status.ScheduleProblem = work.Schedules.DescribeProblems();
+        ClaimCounters counters = ClaimRecords.GetCounters(context.Head);
+        bool hasNewBacklog = work.Rules.IsJob && status.Waiting != (status.Minute?.Waiting ?? 0);
+        if (
+            !hasNewBacklog
+            && status.Equals(work.Status)
+            && counters.JobBytes == _index.JobBytes
+            && counters.OtherBytes == _index.OtherBytes
+        )
+        {
+            return true;
+        }
+
+        return context.TryUpdateClaims(claims =>
+        {
+            WorkStatus next = status.Clone();
+            if (hasNewBacklog)
+            {
+                JobPeriod minute = JobPeriods.Advance(claims.Store, next, claims.NowMs);
+                minute.Waiting = next.Waiting;
+                minute.MaxWaiting = Math.Max(minute.MaxWaiting, next.Waiting);
+            }
+
+            ClaimRecords.Write(claims.Store, next);
+            SetBytes(claims.Counters);
+        });
+    }
+
+    private void SetBytes(ClaimCounters counters)
+    {
+        counters.JobBytes = _index.JobBytes;
+        counters.OtherBytes = _index.OtherBytes;
+    }
+
+    private bool TryRemove(IControllerContext context, WorkIndex work)
+    {
+        IEnumerable<ClaimEntry> all = _index.Claims.Values.Where(entry => entry.Work == work);
+        IEnumerable<RecordEntry> records = _index.Records.Values.Where(record => record.Work == work);
+        if (
+            !_index.GetPredecessors(work).TrueForAll(id => JobLinks.TryCancelFollowers(context, _index, id))
+            || !context.TryChangeAll(all, static (claims, claim) => claims.Remove(claim))
+            || !context.TryProcessAll(records, static (claims, record) => claims.RemoveRecord(record.Id))
+            || (
+                work.Rules.IsJob
+                && !context.TryProcessAll(_index.History.GetRecords(work.Id), static (claims, id) => claims.RemoveRecord(id))
+            )
+            || !context.TryUpdateClaims(RemoveRecords)
+        )
+        {
+            return false;
+        }
+
+        _index.Work.Remove(work.Id);
+        context.CancelTimer(work.Id);
+        return true;
+
+        void RemoveRecords(ClaimTransaction claims)
+        {
+            ClaimRecords.RemoveWork(claims.Store, work.Id);
+            SetBytes(claims.Counters);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>What the controller needs of a stored claim. A change of the claim replaces the entry. Immutable.</summary>
+internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int bytes, DateTimeOffset since)
+{
+    /// <summary>The order of a queue. A running claim is first, also if a restore has added an earlier one to its group.</summary>
+    public static readonly IComparer<ClaimEntry> InQueueOrder = Comparer<ClaimEntry>.Create(
+        static (a, b) =>
+        {
+            if (a.State != b.State)
+            {
+                return b.State - a.State;
+            }
+
+            return a._position != b._position ? a._position.CompareTo(b._position) : string.CompareOrdinal(a.Id, b.Id);
+        }
+    );
+
+    /// <summary>The order in which the jobs of a partition start.</summary>
+    public static readonly IComparer<ClaimEntry> ByPriority = Comparer<ClaimEntry>.Create(
+        static (a, b) => a.Priority != b.Priority ? b.Priority - a.Priority : InQueueOrder.Compare(a, b)
+    );
+
+    public static readonly IComparer<ClaimEntry> ByFailingSince = Comparer<ClaimEntry>.Create(
+        static (a, b) =>
+            a.FailingSinceMs != b.FailingSinceMs ? a.FailingSinceMs.CompareTo(b.FailingSinceMs) : string.CompareOrdinal(a.Id, b.Id)
+    );
+
+    public static readonly IComparer<ClaimEntry> ByDue = Comparer<ClaimEntry>.Create(
+        static (a, b) => a._dueTicks != b._dueTicks ? a._dueTicks.CompareTo(b._dueTicks) : string.CompareOrdinal(a.Id, b.Id)
+    );
+
+    private const long NotDue = -1;
+    private readonly long _position = claim.Position;
+    private readonly long _dueTicks = GetDue(claim, since)?.UtcTicks ?? NotDue;
+    private readonly RareFacts? _rare = RareFacts.Of(claim);
+
+    public string Id => id;
+
+    public WorkIndex Work => work;
+
+    public int Bytes => bytes;
+
+    public State State { get; } = claim.State;
+
+    public string LeaseId { get; } = claim.LeaseId;
+
+    public string Group { get; } = ClaimRecords.GetGroup(claim);
+
+    public string Partition { get; } = claim.Job?.Partition ?? "";
+
+    public int Priority { get; } = claim.Job?.Priority ?? 0;
+
+    /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
+    public string After => _rare?.After ?? "";
+
+    /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
+    public bool IsHeldBack { get; } =
+        claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCancelledButWaits(claim);
+
+    /// <summary>Gets whether a backup has taken the job from its host after its cancellation. The controller must end it.</summary>
+    public bool MustEnd { get; } = IsCancelledButWaits(claim);
+
+    /// <summary>Gets whether the attempt counts for a rate, and has not reported its start.</summary>
+    public bool HasPermit { get; } = claim.Job?.Permit is not null;
+
+    public string? ScheduleId => _rare?.ScheduleId;
+
+    public long SinceMs { get; } = claim.SinceMs;
+
+    /// <inheritdoc cref="JobCauses.Of(Claim)"/>
+    public ulong Cause => _rare?.Cause ?? 0;
+
+    public long FailingSinceMs => _rare?.FailingSinceMs ?? 0;
+
+    public string FailedNodeId => _rare?.FailedNodeId ?? "";
+
+    public string CrashedHost => _rare?.CrashedHost ?? "";
+
+    /// <summary>Gets the number of processes that have died with this job, or may have.</summary>
+    public int Suspicions => _rare?.Suspicions ?? 0;
+
+    public string[] LostLeaseIds => _rare?.LostLeaseIds ?? [];
+
+    /// <summary>Gets the deaths of which another job can still acquit this one.</summary>
+    public string[] DeadLeaseIds => _rare?.DeadLeaseIds ?? [];
+
+    public int ResultBytes { get; } = claim.Job?.Result.Length ?? 0;
+
+    public string[] UnreadableBy => _rare?.UnreadableBy ?? [];
+
+    public bool IsLong { get; } = claim.IsLong;
+
+    /// <summary>Gets whether the claim is kept apart from other suspects, so that another crash identifies the culprit.</summary>
+    public bool NeedsIsolation => Suspicions >= CrashPolicy.IsolateAfter;
+
+    /// <summary>Gets how many isolated suspects may share a host, including this one.</summary>
+    public int TrialSize => Math.Max(1, _rare?.TrialSize ?? 0);
+
+    public bool IsOnProbation { get; } = claim.Crashes is { IsOnProbation: true };
+
+    public bool MustConfirmStart { get; } = claim.Crashes is { MustConfirmStart: true };
+
+    public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
+
+    public bool HasReturned { get; } = claim.Keyed is { HasReturned: true };
+
+    public bool OnlyIfFree { get; } = claim.Lock is { OnlyIfFree: true };
+
+    /// <summary>Gets the end of a delay or a quarantine, the time at which an ended job is deleted, or the time of its failure.</summary>
+    public DateTimeOffset? Due => _dueTicks == NotDue ? null : new DateTimeOffset(_dueTicks, TimeSpan.Zero);
+
+    public bool IsOpen => State is State.Waiting or State.Running;
+
+    // Keys clear themselves in their own trials. If a second culprit were acquitted, it would crash the trial of innocent work.
+    private static bool CanBeAcquitted(Claim claim) =>
+        claim is { Job: not null, Crashes: { DeadLeaseIds.Count: > 0, WasAcquitted: false } };
+
+    private static bool IsCancelledButWaits(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
+
+    private static DateTimeOffset? GetDue(Claim claim, DateTimeOffset since) =>
+        claim.State switch
+        {
+            State.Waiting when claim.Job is { RunAtMs: > 0 } job => DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
+            State.Waiting when claim.DelayMs > 0 => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
+            State.Succeeded or State.Cancelled => since.AddClamped(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
+            State.Failed => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
+            _ => null,
+        };
+
+    // Most jobs of a large backlog have none of these facts, and so need no memory for them.
+    private sealed record RareFacts(
+        string After,
+        string? ScheduleId,
+        ulong Cause,
+        long FailingSinceMs,
+        string FailedNodeId,
+        string CrashedHost,
+        int Suspicions,
+        int TrialSize,
+        string[]? LostLeaseIds,
+        string[]? DeadLeaseIds,
+        string[]? UnreadableBy
+    )
+    {
+        private static readonly RareFacts None = new("", null, 0, 0, "", "", 0, 0, null, null, null);
+
+        public static RareFacts? Of(Claim claim)
+        {
+            JobRecord? job = claim.Job;
+            CrashRecord? crashes = claim.Crashes;
+            var facts = new RareFacts(
+                job is not null && claim.State == State.Waiting ? job.After : "",
+                job?.Planned?.ScheduleId,
+                JobCauses.Of(claim),
+                job?.FailingSinceMs ?? 0,
+                claim.FailedNodeId,
+                crashes?.CrashedHost ?? "",
+                claim.CountLostHosts(),
+                (int)(crashes?.TrialSize ?? 0),
+                crashes is { LostLeaseIds.Count: > 0 } ? [.. crashes.LostLeaseIds] : null,
+                CanBeAcquitted(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
+                job is { UnreadableBy.Count: > 0 } ? [.. job.UnreadableBy] : null
+            );
+            return facts == None ? null : facts;
+        }
+    }
+}

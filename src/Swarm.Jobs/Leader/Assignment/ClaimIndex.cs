@@ -1,0 +1,437 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Manager;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>The claims, work and leases of the store, ordered for the decisions of <see cref="ClaimController"/>. Not thread-safe.</summary>
+internal sealed class ClaimIndex(KeySpreading spreading)
+{
+    // The writer must confirm renewals of leases while a new leader reads a long queue.
+    private const int MaxLoadsPerTurn = 2_000;
+
+    // A rate with a period up to this one holds with any clocks.
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(61);
+    private static readonly TimeSpan MinOpenBatchTime = TimeSpan.FromMinutes(10);
+
+    private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<ClaimEntry>> _followers = new(StringComparer.Ordinal);
+    private readonly Queue<string> _newRateUses = new();
+    private IEnumerator<Resource>? _unloaded;
+
+    public Dictionary<string, ClaimEntry> Claims { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the schedules, the batches and the uses of rates, by the ids of their resources.</summary>
+    public Dictionary<string, RecordEntry> Records { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the ids of jobs that have succeeded or were cancelled, and whose followers do not know this yet.</summary>
+    public WorkQueue<string> EndedPredecessors { get; } = new();
+
+    public SortedDictionary<string, WorkIndex> Work { get; } = new(StringComparer.Ordinal);
+
+    public SortedDictionary<string, HostIndex> Hosts { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the work that the controller must check.</summary>
+    public WorkQueue<string> ChangedWork { get; } = new();
+
+    /// <summary>Gets the leases that their hosts no longer use, and that the controller must check.</summary>
+    public WorkQueue<string> GivenUpLeases { get; } = new();
+
+    /// <summary>Gets the jobs that have seen a process die.</summary>
+    public SortedSet<ClaimEntry> WithDeaths { get; } = new(ClaimEntry.InQueueOrder);
+
+    public HistoryIndex History { get; } = new();
+
+    /// <summary>Gets whether the index has all claims.</summary>
+    public bool IsLoaded => _unloaded is null;
+
+    /// <summary>Gets or sets whether a claim was written. The history shrinks only in such a turn, so that it needs no log entry of its own.</summary>
+    public bool HasWrites { get; set; }
+
+    public long JobBytes { get; private set; }
+
+    public long OtherBytes { get; private set; }
+
+    /// <summary>Reads the leases and the work. <see cref="TryLoadClaims"/> reads the claims.</summary>
+    public void Initialize(IStoreReader head)
+    {
+        foreach (HostLease lease in ClaimRecords.GetAllLeases(head))
+        {
+            SetLease(lease, head);
+        }
+
+        foreach (WorkStatus status in ClaimRecords.GetAllWork(head))
+        {
+            GetChangedWork(status.Work).Status = status;
+        }
+
+        string[] kinds =
+        [
+            ClaimRecords.ClaimKind,
+            ClaimRecords.ScheduleKind,
+            ClaimRecords.BatchKind,
+            ClaimRecords.RateUseKind,
+            HistoryRecords.Kind,
+        ];
+        _unloaded = Array.ConvertAll(kinds, head.ResourcesByKind).SelectMany(static resources => resources).GetEnumerator();
+    }
+
+    /// <summary>Gets the ids of the jobs of a queue for which other jobs wait.</summary>
+    public List<string> GetPredecessors(WorkIndex work) => [.. _followers.Keys.Where(id => Claims.GetValueOrDefault(id)?.Work == work)];
+
+    /// <summary>Gets the jobs that wait for the success of a job.</summary>
+    public IEnumerable<ClaimEntry> GetFollowers(string id) => _followers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
+
+    /// <summary>Reads the next claims that existed at the start.</summary>
+    /// <returns>True if the index is complete.</returns>
+    public bool TryLoadClaims(IStoreReader head, ControllerTime time)
+    {
+        for (int i = 0; i < MaxLoadsPerTurn && _unloaded is not null; i++)
+        {
+            if (!_unloaded.MoveNext())
+            {
+                _unloaded.Dispose();
+                _unloaded = null;
+            }
+            else if (!Contains(_unloaded.Current.Id))
+            {
+                Set(_unloaded.Current, head.Get<Resource>(_unloaded.Current.Id), time);
+            }
+        }
+
+        return _unloaded is null;
+    }
+
+    /// <summary>Moves the ends of the periods that only seem to have passed, because the clock was set forward.</summary>
+    public void PostponeRateUses(WorkIndex work, ControllerTime time)
+    {
+        // A change does not say the drift of its turn. The controller runs in the same turn.
+        while (_newRateUses.TryDequeue(out string? id))
+        {
+            (Records.GetValueOrDefault(id) as RecordEntry.RateUse)?.Drift = time.Drift;
+        }
+
+        if (!(work.Expiring.Min?.Due <= time.Now))
+        {
+            return;
+        }
+
+        List<RecordEntry.RateUse> due = [.. work.Expiring.TakeWhile(record => record.Due <= time.Now).OfType<RecordEntry.RateUse>()];
+        foreach (RecordEntry.RateUse use in due.Where(use => time.Drift - use.Drift > TimeSpan.FromMilliseconds(1)))
+        {
+            Records[use.Id] = use with { Due = use.Due + (time.Drift - use.Drift), Drift = time.Drift };
+            work.Expiring.Remove(use);
+            work.Expiring.Add(Records[use.Id]);
+        }
+    }
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change.Subject is Node node)
+        {
+            OnNode(node.Id, change.Old as Node, change.New as Node);
+        }
+        else if (change.Subject is Resource resource)
+        {
+            OnResource(resource, change.Action, head);
+        }
+    }
+
+    // A manager of another kind lets users remove a lease.
+    private static HostLease Forget(HostLease lease) => lease.WithHasEnded(true).WithHasLongEnded(true).WithIsReleased(true);
+
+    private bool Contains(string id) => Claims.ContainsKey(id) || Records.ContainsKey(id) || History.Contains(id);
+
+    private void OnResource(Resource resource, ChangeAction action, IStoreReader head)
+    {
+        bool isRemoved = action == ChangeAction.Remove;
+        if (
+            resource.Kind
+            is ClaimRecords.ClaimKind
+                or ClaimRecords.ScheduleKind
+                or ClaimRecords.BatchKind
+                or ClaimRecords.RateUseKind
+                or HistoryRecords.Kind
+        )
+        {
+            HasWrites = true;
+            DateTimeOffset written = resource.Meta.UpdatedAt.ToDateTimeOffset();
+            Set(resource, isRemoved ? null : resource, new ControllerTime { Now = written, Since = written });
+        }
+        else if (ClaimRecords.ReadWork(resource) is { } status)
+        {
+            GetChangedWork(status.Work).Status = isRemoved ? null : status;
+        }
+        else if (ClaimRecords.ReadLease(resource) is { } lease)
+        {
+            SetLease(isRemoved ? Forget(lease) : lease, head);
+            if (action == ChangeAction.Create)
+            {
+                spreading.OnHostAdded(lease.NodeId);
+                foreach (HostIndex earlier in Hosts.Values.Where(host => host.Lease.NodeId == lease.NodeId))
+                {
+                    Check(earlier);
+                }
+            }
+        }
+    }
+
+    private WorkIndex GetChangedWork(string id)
+    {
+        if (!Work.TryGetValue(id, out WorkIndex? work))
+        {
+            work = new WorkIndex(id);
+            Work.Add(id, work);
+        }
+
+        ChangedWork.Add(work.Id);
+        return work;
+    }
+
+    private void Set(Resource subject, Resource? current, ControllerTime time)
+    {
+        if (subject.Kind == ClaimRecords.ClaimKind)
+        {
+            SetClaim(subject.Id, current, time);
+            return;
+        }
+
+        if (subject.Kind == HistoryRecords.Kind)
+        {
+            History.Set(subject.Id, current, time.GetStart((current ?? subject).Meta.UpdatedAt.ToDateTimeOffset()));
+            return;
+        }
+
+        if (Records.Remove(subject.Id, out RecordEntry? old))
+        {
+            CountRecord(old, -1);
+            if (old is RecordEntry.Schedule schedule)
+            {
+                old.Work.Schedules.Remove(schedule.ScheduleId);
+            }
+        }
+
+        if (current is not null && ReadRecord(current, time) is { } entry)
+        {
+            Records.Add(entry.Id, entry);
+            CountRecord(entry, 1);
+        }
+    }
+
+    private RecordEntry? ReadRecord(Resource resource, ControllerTime time)
+    {
+        int bytes = ClaimRecords.GetSize(resource);
+        if (ClaimRecords.ReadSchedule(resource) is { Rule: not null, Status: not null } schedule)
+        {
+            WorkIndex work = GetChangedWork(schedule.Work);
+            work.Schedules.Add(schedule);
+            return new RecordEntry.Schedule(resource.Id, work, bytes, schedule.Id);
+        }
+
+        if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
+        {
+            // The clock of the former leader can have been behind.
+            DateTimeOffset timeout = GetStart(batch.SinceMs).AddClamped(ClaimLimits.MaxOpenBatchTime);
+            timeout = timeout > time.Since + MinOpenBatchTime ? timeout : time.Since + MinOpenBatchTime;
+            DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : timeout;
+            return new RecordEntry.Batch(resource.Id, GetChangedWork(batch.Work), bytes) { Due = batch.Open == 0 ? end : null };
+        }
+
+        if (ClaimRecords.ReadRateUse(resource) is { } use)
+        {
+            _newRateUses.Enqueue(resource.Id);
+
+            // The stored time is rounded down to a millisecond. And the clock of the former leader can have been behind.
+            var period = TimeSpan.FromMilliseconds(use.PeriodMs + 1);
+            DateTimeOffset byStamp = GetStart(use.SinceMs).AddClamped(period);
+            DateTimeOffset earliest = time.Since + (period < MaxClockSkew ? period : MaxClockSkew);
+            return new RecordEntry.RateUse(resource.Id, GetChangedWork(use.Work), bytes, use.HasPartition ? use.Partition : null, use.Count)
+            {
+                Due = byStamp > earliest ? byStamp : earliest,
+            };
+        }
+
+        return null;
+
+        DateTimeOffset GetStart(long milliseconds) => time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
+    }
+
+    private void CountRecord(RecordEntry record, int sign)
+    {
+        record.Work.CountRecord(record, sign);
+        JobBytes += sign * record.Bytes;
+        ChangedWork.Add(record.Work.Id);
+    }
+
+    private void AddLinks(ClaimEntry entry)
+    {
+        if (entry.After.Length > 0)
+        {
+            _followers.TryAdd(entry.After, new(ClaimEntry.InQueueOrder));
+            _followers[entry.After].Add(entry);
+            CheckPredecessor(Claims.GetValueOrDefault(entry.After));
+        }
+
+        CheckPredecessor(entry);
+    }
+
+    private void RemoveLinks(ClaimEntry entry)
+    {
+        if (entry.After.Length > 0 && _followers[entry.After].Remove(entry) && _followers[entry.After].Count == 0)
+        {
+            _followers.Remove(entry.After);
+        }
+    }
+
+    private void CheckPredecessor(ClaimEntry? job)
+    {
+        if (job is { State: State.Succeeded or State.Cancelled } && _followers.ContainsKey(job.Id))
+        {
+            EndedPredecessors.Add(job.Id);
+        }
+    }
+
+    private void SetClaim(string id, Resource? resource, ControllerTime time)
+    {
+        if (Claims.Remove(id, out ClaimEntry? old))
+        {
+            old.Work.Remove(old);
+            RemoveLinks(old);
+            FindHolder(old)?.Remove(old);
+            foreach (string leaseId in old.LostLeaseIds)
+            {
+                GetChangedHost(leaseId).Lost.Remove(old);
+            }
+
+            if (old.DeadLeaseIds.Length > 0)
+            {
+                WithDeaths.Remove(old);
+            }
+
+            AddBytes(old, -1);
+            ChangedWork.Add(old.Work.Id);
+        }
+
+        ClaimEntry? entry = null;
+        if (ClaimRecords.ReadClaim(resource) is { } claim && Enum.IsDefined(claim.State))
+        {
+            DateTimeOffset since = time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs));
+            entry = new ClaimEntry(id, claim, GetChangedWork(claim.Work), ClaimRecords.GetSize(resource!, claim), since);
+            Claims.Add(id, entry);
+            entry.Work.Add(entry);
+            AddLinks(entry);
+            if (entry.State == State.Running && old?.State == State.Waiting)
+            {
+                entry.Work.Ready.EndTurn(entry.Partition);
+            }
+
+            FindHolder(entry)?.Add(entry);
+            foreach (string leaseId in entry.LostLeaseIds)
+            {
+                GetChangedHost(leaseId).Lost.Add(entry);
+            }
+
+            if (entry.DeadLeaseIds.Length > 0)
+            {
+                WithDeaths.Add(entry);
+            }
+
+            AddBytes(entry, 1);
+        }
+
+        if (old is { Work.Rules.Spreads: true })
+        {
+            spreading.OnKeyChanged(old, entry);
+        }
+    }
+
+    private void AddBytes(ClaimEntry entry, int sign)
+    {
+        if (entry.Work.Rules.IsJob)
+        {
+            JobBytes += sign * entry.Bytes;
+        }
+        else
+        {
+            OtherBytes += sign * entry.Bytes;
+        }
+    }
+
+    private HostIndex? FindHolder(ClaimEntry entry) => entry.LeaseId.Length == 0 ? null : GetChangedHost(entry.LeaseId);
+
+    private HostIndex GetChangedHost(string leaseId)
+    {
+        if (!Hosts.TryGetValue(leaseId, out HostIndex? host))
+        {
+            host = new HostIndex(Forget(new HostLease { Id = leaseId }));
+            Hosts.Add(leaseId, host);
+        }
+
+        Check(host);
+        return host;
+    }
+
+    private void Check(HostIndex host)
+    {
+        if (host.IsGivenUp)
+        {
+            GivenUpLeases.Add(host.Lease.Id);
+        }
+    }
+
+    private void SetLease(HostLease lease, IStoreReader head)
+    {
+        if (!Hosts.TryGetValue(lease.Id, out HostIndex? host))
+        {
+            host = new HostIndex(lease) { Node = HostNode.Of(head.Get<Node>(lease.NodeId)) };
+            Hosts.Add(lease.Id, host);
+            _nodesOfHosts.Add(lease.NodeId);
+        }
+
+        if (host.Lease.IsStarting && !lease.IsStarting)
+        {
+            // The long claims of the process's earlier leases can move now.
+            foreach (HostIndex earlier in Hosts.Values.Where(other => other.Lease.NodeId == lease.NodeId))
+            {
+                Check(earlier);
+            }
+        }
+
+        host.Lease = lease;
+        OnHostChanged(host);
+    }
+
+    private void OnNode(string nodeId, Node? before, Node? after)
+    {
+        if (_nodesOfHosts.Contains(nodeId) && HostNode.Of(before) != HostNode.Of(after))
+        {
+            foreach (HostIndex host in Hosts.Values.Where(host => host.Lease.NodeId == nodeId))
+            {
+                host.Node = after is null ? HostNode.Of(null) with { Hostname = host.Node.Hostname } : HostNode.Of(after);
+                OnHostChanged(host);
+            }
+        }
+
+        if (after is null)
+        {
+            _nodesOfHosts.Remove(nodeId);
+            spreading.OnNodeRemoved(nodeId);
+        }
+    }
+
+    private void OnHostChanged(HostIndex host)
+    {
+        Check(host);
+        foreach (WorkOffer offer in host.Lease.Offers)
+        {
+            if (GetChangedWork(offer.Work).Rules.Spreads)
+            {
+                spreading.OnHostsChanged();
+            }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+
+namespace Swarm.Jobs;
+
+/// <summary>The claims of one lease, and what its host can do. Not thread-safe.</summary>
+internal sealed class HostIndex(HostLease lease)
+{
+    // The offers of a lease never change.
+    private readonly Dictionary<string, WorkOffer> _offers = lease.Offers.ToDictionary(static offer => offer.Work, StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _loads = new(StringComparer.Ordinal);
+
+    public HostLease Lease { get; set; } = lease;
+
+    public HostNode Node { get; set; }
+
+    public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets the claims that this lease has lost, until its fate is known.</summary>
+    public SortedSet<ClaimEntry> Lost { get; } = new(ClaimEntry.InQueueOrder);
+
+    public int SuspectJobs { get; private set; }
+
+    public int IsolatedJobs { get; private set; }
+
+    public int OnProbation { get; private set; }
+
+    public int JobsOnProbation { get; private set; }
+
+    /// <summary>Gets the isolated suspects that are on probation here.</summary>
+    public HashSet<ClaimEntry> OnTrial { get; } = [];
+
+    /// <summary>Gets the replicas on trial here. They stay after a crash, because tasks are replaced before the lease ends.</summary>
+    public HashSet<string> ReplicasOnTrial { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets what was running when the lease ended. Taking back the claims can need several turns.</summary>
+    public HostLoss? Loss { get; set; }
+
+    /// <summary>Gets or sets whether the controller has seen the end of the lease.</summary>
+    public bool IsEndKnown { get; set; }
+
+    /// <summary>Gets whether the host wants new claims.</summary>
+    public bool IsAccepting => Lease is { HasEnded: false, IsStarting: false, IsStopping: false, IsReplaced: false };
+
+    /// <summary>Gets what became of the process. A removed node can no longer tell.</summary>
+    public Fate Fate =>
+        Lease switch
+        {
+            { IsStopping: true } or { IsReleased: true } => Fate.Survived,
+            { Fate: Fate.Unknown } when Node.IsRemoved => Fate.Died,
+            _ => Lease.Fate,
+        };
+
+    /// <summary>Gets whether the controller can have something to do for this lease.</summary>
+    public bool IsGivenUp => Lease.HasEnded || Lease.Fate == Fate.Survived;
+
+    public bool Offers(WorkIndex work) => !Lease.HasEnded && HasCode(work);
+
+    public bool HasCode(WorkIndex work) => _offers.ContainsKey(work.Id);
+
+    public WorkOffer GetOffer(WorkIndex work) => _offers[work.Id];
+
+    public int GetLoad(string pool) => _loads.GetValueOrDefault(pool);
+
+    public int GetCapacity(WorkIndex work) => work.Rules.IsJob ? (int)_offers[work.Id].Concurrency : int.MaxValue;
+
+    public void Add(ClaimEntry entry)
+    {
+        Claims.Add(entry);
+        AddLoad(entry, 1);
+    }
+
+    public void Remove(ClaimEntry entry)
+    {
+        Claims.Remove(entry);
+        AddLoad(entry, -1);
+    }
+
+    // A cancelled job keeps its place until its handler has ended. A key that stops already counts as gone.
+    private void AddLoad(ClaimEntry entry, int sign)
+    {
+        SuspectJobs += entry is { Suspicions: > 0, Work.Rules.IsJob: true } ? sign : 0;
+        IsolatedJobs += entry is { NeedsIsolation: true, Work.Rules.IsJob: true } ? sign : 0;
+        JobsOnProbation += entry is { IsOnProbation: true, Work.Rules.IsJob: true } ? sign : 0;
+        OnProbation += entry.IsOnProbation ? sign : 0;
+        if (entry is { NeedsIsolation: true, IsOnProbation: true })
+        {
+            _ = sign > 0 ? OnTrial.Add(entry) : OnTrial.Remove(entry);
+        }
+
+        if (!entry.IsStopping || entry.Work.Rules.IsJob)
+        {
+            _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
+        }
+    }
+}
+
+/// <summary>What the loss of a host says about its claims.</summary>
+/// <param name="HadTrial">Whether keys, leader-only work or replicas were running in isolation, which makes them the likely cause.</param>
+/// <param name="NextTrialSize">The size of the groups in which the prime suspects run next.</param>
+/// <param name="Hostname">The machine that was lost. Empty if it is unknown.</param>
+internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostname)
+{
+    // More groups would find the culprit with fewer crashes, but innocent keys would wait longer for their turn.
+    private const int Groups = 8;
+
+    public static HostLoss Of(HostIndex host)
+    {
+        int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.IsEndless: true });
+        int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.IsEndless: true });
+        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "");
+    }
+}
+
+/// <summary>The facts about the node of a host that the placement of claims uses.</summary>
+/// <param name="Availability">Whether an operator has paused or drained the node.</param>
+/// <param name="SeemsLost">Whether the managers have lost their connection to it.</param>
+/// <param name="AllowsMoves">Whether its work spreads by itself.</param>
+internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
+{
+    public string? Hostname { get; init; }
+
+    public bool IsRemoved { get; private init; }
+
+    public bool IsActive => Availability == NodeSpec.Types.Availability.Active;
+
+    public bool IsDrained => Availability == NodeSpec.Types.Availability.Drain;
+
+    public static HostNode Of(Node? node)
+    {
+        if (node is null)
+        {
+            return new HostNode(default, SeemsLost: true, AllowsMoves: true) { IsRemoved = true };
+        }
+
+        return new HostNode(node.Spec?.Availability ?? default, node.SeemsLost(), node.AllowsAutomaticMoves())
+        {
+            Hostname = node.Description?.Hostname is { Length: <= ClaimLimits.MaxNameLength } name ? name : null,
+        };
+    }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>The part of <see cref="ClaimController"/> for jobs that wait for other jobs: followers and batches.</summary>
+internal static class JobLinks
+{
+    /// <summary>Lets the followers of a job start after its success. Cancels them after its cancellation.</summary>
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
+        index.Claims.GetValueOrDefault(id)?.State switch
+        {
+            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, claim) =>
+                claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))
+            ),
+            State.Cancelled => TryCancelFollowers(context, index, id),
+            _ => true,
+        };
+
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public static bool TryCancelFollowers(IControllerContext context, ClaimIndex index, string id) =>
+        context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Cancel(job));
+
+    /// <summary>Lets the job of a batch start, in the transaction that removes the batch. So this happens once.</summary>
+    public static void EndBatch(ClaimTransaction claims, string resourceId)
+    {
+        JobBatch batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
+        claims.RemoveRecord(resourceId);
+        if (claims.Find(batch.Job) is not { Job.WaitsForBatch: true } claim)
+        {
+            return;
+        }
+
+        claim.Job.WaitsForBatch = false;
+        claim.Job.BatchCounts = batch.Ended;
+        if (claim.State == State.Cancelled)
+        {
+            claims.Write(claim);
+            return;
+        }
+
+        if (batch.IsClosed)
+        {
+            claims.Enqueue(claim);
+            return;
+        }
+
+        claims.Fail(
+            claim,
+            $"its batch got no new job for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)}, and nobody has closed it, so it can be incomplete. "
+                + "Call CloseAsync after the last job. To run this job anyway, retry it"
+        );
+    }
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>The queue of one work: which of its claims can start now, and in which order. Not thread-safe.</summary>
+internal sealed class WorkIndex(string id)
+{
+    private readonly Dictionary<string, SortedSet<ClaimEntry>> _groups = new(StringComparer.Ordinal);
+    private readonly SortedSet<ClaimEntry> _delayed = new(ClaimEntry.ByDue);
+    private readonly SortedSet<ClaimEntry> _failingHeads = new(ClaimEntry.ByFailingSince);
+    private readonly int[] _counts = new int[(int)State.Busy + 1];
+
+    public string Id { get; } = id;
+
+    /// <summary>Gets the id of the queue that would handle the failures of this one.</summary>
+    public string FailureQueue { get; } = id + ClaimIds.FailureSuffix;
+
+    public ClaimRules Rules { get; } = ClaimRules.Of(id);
+
+    /// <summary>Gets the name under which hosts count these claims. All leader-only work is spread together.</summary>
+    public string Pool => Rules.IsSingleton ? "singletons" : Id;
+
+    /// <summary>Gets or sets the stored record. Null while a restore has written only the claims.</summary>
+    public WorkStatus? Status { get; set; }
+
+    /// <summary>Gets or sets the time since which no host has this work.</summary>
+    public DateTimeOffset? UnusedSince { get; set; }
+
+    /// <summary>Gets the claims that can start, as far as the limits permit.</summary>
+    public ReadyQueue Ready { get; } = new();
+
+    public ScheduleIndex Schedules { get; } = new();
+
+    public BacklogIndex Backlog { get; } = new();
+
+    /// <summary>Gets the batches and the uses of rates that end at a time.</summary>
+    public SortedSet<RecordEntry> Expiring { get; } = new(RecordEntry.ByDue);
+
+    /// <summary>Gets the jobs that were cancelled, and that no host will end.</summary>
+    public SortedSet<ClaimEntry> MustEnd { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets the claims that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
+    public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets the suspects that fail if all their lost hosts have died. They wait until this is known.</summary>
+    public SortedSet<ClaimEntry> Undecided { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets the waiting claims of callers that want a lock only if it is free.</summary>
+    public SortedSet<ClaimEntry> OnlyIfFree { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets the ended jobs, in the order in which they are deleted.</summary>
+    public SortedSet<ClaimEntry> Ended { get; } = new(ClaimEntry.ByDue);
+
+    /// <summary>Gets the failed jobs, the oldest first.</summary>
+    public SortedSet<ClaimEntry> Failed { get; } = new(ClaimEntry.ByDue);
+
+    /// <summary>Gets the quarantined keys, in the order in which their quarantines expire.</summary>
+    public SortedSet<ClaimEntry> Quarantined { get; } = new(ClaimEntry.ByDue);
+
+    /// <summary>Gets or sets the time since which jobs wait for a reason that may never end.</summary>
+    public DateTimeOffset? BlockedSince { get; set; }
+
+    public int Total { get; private set; }
+
+    public long Bytes { get; private set; }
+
+    public long ResultBytes { get; private set; }
+
+    public DateTimeOffset? NextDelayEnd => _delayed.Min?.Due;
+
+    /// <summary>Gets the earliest time since which a job fails again and again, while other jobs of its group wait for it.</summary>
+    public DateTimeOffset? GroupHeldUpSince =>
+        _failingHeads.Min is { } head ? DateTimeOffset.FromUnixTimeMilliseconds(head.FailingSinceMs) : null;
+
+    public uint Count(State state) => (uint)_counts[(int)state];
+
+    public void Add(ClaimEntry entry)
+    {
+        AddToCounts(entry, 1);
+        FindList(entry)?.Add(entry);
+        if (!entry.IsOpen || entry.IsHeldBack)
+        {
+            return;
+        }
+
+        if (entry.Group.Length == 0)
+        {
+            Unblock(entry);
+            return;
+        }
+
+        if (!_groups.TryGetValue(entry.Group, out SortedSet<ClaimEntry>? group))
+        {
+            group = new(ClaimEntry.InQueueOrder);
+            _groups.Add(entry.Group, group);
+        }
+
+        ClaimEntry? first = group.Min;
+        group.Add(entry);
+        if (group.Min == entry)
+        {
+            Block(first);
+            Unblock(entry);
+        }
+
+        NoteHead(group, first);
+    }
+
+    public void Remove(ClaimEntry entry)
+    {
+        AddToCounts(entry, -1);
+        FindList(entry)?.Remove(entry);
+        if (!entry.IsOpen || entry.IsHeldBack)
+        {
+            return;
+        }
+
+        Block(entry);
+        if (entry.Group.Length == 0)
+        {
+            return;
+        }
+
+        SortedSet<ClaimEntry> group = _groups[entry.Group];
+        ClaimEntry? first = group.Min;
+        group.Remove(entry);
+        NoteHead(group, first);
+        if (group.Min is not { } next)
+        {
+            _groups.Remove(entry.Group);
+        }
+        else if (first == entry)
+        {
+            Unblock(next);
+        }
+    }
+
+    /// <summary>Notes a resource that appears in the store (1) or disappears (-1).</summary>
+    public void CountRecord(RecordEntry record, int sign)
+    {
+        Bytes += sign * record.Bytes;
+        if (record.Due is not null)
+        {
+            _ = sign > 0 ? Expiring.Add(record) : Expiring.Remove(record);
+        }
+
+        if (record is RecordEntry.RateUse use)
+        {
+            Ready.CountStarts(use.Partition, sign * use.Count);
+        }
+    }
+
+    public void EndDelays(DateTimeOffset now)
+    {
+        while (_delayed.Min is { } entry && entry.Due <= now)
+        {
+            _delayed.Remove(entry);
+            AddToQueue(entry);
+        }
+    }
+
+    private SortedSet<ClaimEntry>? FindList(ClaimEntry entry) =>
+        entry.State switch
+        {
+            State.Waiting when entry.MustEnd => MustEnd,
+            State.Waiting when entry.OnlyIfFree => OnlyIfFree,
+            State.Succeeded or State.Cancelled => Ended,
+            State.Failed when Rules.IsJob => Failed,
+            State.Failed when Rules.IsEndless => Quarantined,
+            _ => null,
+        };
+
+    private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) =>
+        entry.Suspicions < ClaimLimits.MaxDeaths || Rules.IsEndless ? Suspects : Undecided;
+
+    private void AddToQueue(ClaimEntry entry)
+    {
+        if (entry.Suspicions == 0)
+        {
+            Ready.Add(entry);
+        }
+        else
+        {
+            GetSuspects(entry).Add(entry);
+        }
+    }
+
+    private void Unblock(ClaimEntry entry)
+    {
+        if (entry is { State: State.Waiting, Due: null })
+        {
+            AddToQueue(entry);
+        }
+        else if (entry.State == State.Waiting)
+        {
+            _delayed.Add(entry);
+        }
+    }
+
+    private void Block(ClaimEntry? entry)
+    {
+        if (entry is { State: State.Waiting } && !(entry.Suspicions == 0 ? Ready.Remove(entry) : GetSuspects(entry).Remove(entry)))
+        {
+            _delayed.Remove(entry);
+        }
+    }
+
+    private void NoteHead(SortedSet<ClaimEntry> group, ClaimEntry? formerHead)
+    {
+        if (formerHead is { FailingSinceMs: > 0 })
+        {
+            _failingHeads.Remove(formerHead);
+        }
+
+        if (group is { Count: > 1, Min: { FailingSinceMs: > 0 } head })
+        {
+            _failingHeads.Add(head);
+        }
+    }
+
+    private void AddToCounts(ClaimEntry entry, int sign)
+    {
+        _counts[(int)entry.State] += sign;
+        Total += sign;
+        Ready.CountClaim(entry, sign);
+        if (Rules.IsJob)
+        {
+            Schedules.CountJob(entry, sign);
+            Backlog.Count(entry, sign);
+        }
+
+        Bytes += sign * entry.Bytes;
+        ResultBytes += sign * entry.ResultBytes;
+    }
+}

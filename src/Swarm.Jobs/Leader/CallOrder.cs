@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Jobs;
+
+/// <summary>
+/// Rejects a call that arrives after a later call of its host. For example, it would add a key again that the host has removed meanwhile.
+/// Each call names its leadership term, so nothing of this must be stored.
+/// <see cref="HostSessions"/> cannot do this job, because it only records calls that change something. Not thread-safe.
+/// </summary>
+internal sealed class CallOrder
+{
+    private const int MaxSenderLength = 80;
+
+    // A host has two senders. The others are from its last restarts.
+    private const int MaxSendersOfNode = 8;
+
+    private readonly Dictionary<string, List<(string Sender, ulong Number)>> _lastCalls = new(StringComparer.Ordinal);
+
+    /// <exception cref="SwarmException">The call is late, or is for another leader.</exception>
+    public void Accept(CallSequence call, string nodeId, ulong term, IStoreReader state)
+    {
+        ClaimErrors.Require(call.Sender.Length <= MaxSenderLength, "the name of the sender is too long");
+        if (!_lastCalls.TryGetValue(nodeId, out List<(string Sender, ulong Number)>? senders))
+        {
+            _lastCalls.Keys.Where(id => state.Get<Node>(id) is null).ToList().ForEach(id => _lastCalls.Remove(id));
+            senders = [];
+            _lastCalls.Add(nodeId, senders);
+        }
+
+        if (call.Term != term || senders.Exists(last => last.Sender == call.Sender && last.Number >= call.Number))
+        {
+            throw new SwarmException(SwarmErrorCode.Aborted, "the call is late, or the leader has changed. Send it again");
+        }
+
+        senders.RemoveAll(last => last.Sender == call.Sender);
+        senders.Add((call.Sender, call.Number));
+        if (senders.Count > MaxSendersOfNode)
+        {
+            senders.RemoveAt(0);
+        }
+    }
+}

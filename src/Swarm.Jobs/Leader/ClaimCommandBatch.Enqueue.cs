@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Enqueue = Swarm.Api.Ext.ClaimCommand.Types.Enqueue;
+using IfExists = Swarm.Api.Ext.ClaimCommand.Types.IfExists;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Jobs;
+
+// Enqueueing: unique ids, jobs that follow others, and batches.
+internal sealed partial class ClaimCommandBatch
+{
+    private const int MaxTraceParentLength = 64;
+    private const int MaxCycleLength = 10_000;
+
+    private static readonly ClaimResult Replaced = new() { HasReplaced = true };
+
+    // Returns a copy without unknown fields, so that a caller cannot store more than was checked.
+    private static JobSpec ValidateJob(JobSpec? sent)
+    {
+        ClaimErrors.Require(sent is not null, "the command has no job");
+        ClaimErrors.Require(sent.Arguments.Length <= ClaimLimits.MaxArgumentBytes, "the data is too large");
+        ClaimErrors.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
+        ValidateDelay(sent.DelayMs);
+        ValidateDelay(sent.KeepMs);
+        ClaimErrors.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
+        ClaimErrors.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
+        ClaimErrors.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
+        ClaimErrors.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
+        return new JobSpec
+        {
+            Group = sent.Group,
+            Partition = sent.Partition,
+            Priority = sent.Priority,
+            Arguments = sent.Arguments,
+            Headers = sent.Headers,
+            DelayMs = sent.DelayMs,
+            RunAtMs = sent.RunAtMs,
+            KeepMs = sent.KeepMs,
+            AddId = sent.AddId,
+            TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "",
+        };
+    }
+
+    // A cancelled job can still run, and a running one can have a successor. Callers mean the newest.
+    private static State GetEffectiveState(Claim job) =>
+        job switch
+        {
+            { Job.Next: not null } => State.Waiting,
+            { Stop: Stop.Cancel } => State.Cancelled,
+            _ => job.State,
+        };
+
+    private static bool Keeps(IfExists rule, State state) =>
+        rule switch
+        {
+            IfExists.Keep => true,
+            IfExists.ReplaceFailed => state is State.Waiting or State.Running or State.Succeeded,
+            IfExists.KeepUntilEnded => state is State.Waiting or State.Running,
+            IfExists.KeepWhileWaiting => state is State.Waiting,
+            _ => false,
+        };
+
+    private ClaimResult AddJob(ClaimCommand command, Claim? stored)
+    {
+        Enqueue sent = command.Enqueue;
+        ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
+        ClaimErrors.Require(Enum.IsDefined(sent.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
+        JobSpec job = ValidateJob(sent.Job);
+        WorkStatus work = GetQueue(command.Work);
+        bool hasReplaced = false;
+        if (stored is not null)
+        {
+            if (job.AddId != 0 && job.AddId == (stored.Job.Next?.AddId ?? stored.Job.AddId))
+            {
+                return Success;
+            }
+
+            State state = GetEffectiveState(stored);
+
+            // A deleted job stays for a moment, until its followers know of its end.
+            bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
+            if (!isDeleted && Keeps(sent.IfExists, state))
+            {
+                if (
+                    state is State.Waiting or State.Running
+                    && sent.WaitsForBatch
+                    && stored.Job is { WaitsForBatch: false, BatchCounts: null }
+                )
+                {
+                    throw WrongState(stored, "exists, and is not the job of a batch. Use another id");
+                }
+
+                if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Job.Batch)
+                {
+                    AddToBatch(stored, command);
+                }
+
+                return Keep(stored, state, sent.IfExists);
+            }
+
+            hasReplaced = state != State.Running && !isDeleted;
+        }
+
+        work.Limit = sent.Limit > 0 && caller.Role != CallerRole.JobClient ? sent.Limit : work.Limit;
+        bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
+        if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
+        {
+            return ToResult(limit);
+        }
+
+        if (stored?.State is State.Waiting or State.Running)
+        {
+            ReplaceOpenJob(work, stored, job, sent);
+        }
+        else
+        {
+            AddNewJob(work, command, JobClaims.Create(command.Work, command.Key, job), stored);
+            work.Waiting += isOneMore ? 1U : 0;
+        }
+
+        return hasReplaced ? Replaced : Success;
+    }
+
+    private WorkStatus GetQueue(string id)
+    {
+        if (FindWork(id) is null)
+        {
+            _work.Add(id, LeaseWrites.CreateQueue(claims.Store, id, caller.NodeId));
+        }
+
+        return GetWork(id);
+    }
+
+    private ClaimResult Keep(Claim stored, State state, IfExists rule)
+    {
+        // This caller needs a whole attempt that begins after its call.
+        if (rule == IfExists.KeepWhileWaiting && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
+        {
+            ClaimTransaction.ForgetAttempts(stored);
+            claims.Write(stored);
+        }
+
+        return new ClaimResult { ExistingState = state };
+    }
+
+    private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, JobSpec job)
+    {
+        JobRecord old = stored.Job;
+        int? replacedBytes =
+            stored.State == State.Running
+                ? old.Next?.Arguments.Length + old.Next?.Headers.Length
+                : old.Arguments.Length + old.Headers.Length;
+        bool grows = replacedBytes is null || job.Arguments.Length + job.Headers.Length > replacedBytes;
+        return grows ? FindByteLimit(work, ClaimRules.Of(work.Work)) : null;
+    }
+
+    private void ReplaceOpenJob(WorkStatus work, Claim stored, JobSpec job, Enqueue sent)
+    {
+        if (sent.After.Length + sent.Batch.Length > 0 || sent.WaitsForBatch)
+        {
+            throw WrongState(stored, "has not ended, so a job with After or with a batch cannot replace it. Use another id");
+        }
+
+        int before = stored.CalculateSize();
+        if (stored.State == State.Running)
+        {
+            stored.Job.Next = job;
+            claims.Write(stored);
+        }
+        else
+        {
+            ClaimTransaction.TakeOver(stored, job);
+            stored.Stop = Stop.None;
+            claims.Enqueue(stored);
+        }
+
+        AddBytes(work, stored.CalculateSize() - before);
+    }
+
+    private void AddNewJob(WorkStatus work, ClaimCommand command, Claim claim, Claim? ended)
+    {
+        Enqueue sent = command.Enqueue;
+        claim.Job.HasFollowers = ended?.Job.HasFollowers == true;
+        claim.FencingToken = ended?.FencingToken ?? 0;
+        Claim? predecessor = FindPredecessor(command, claim);
+        JobBatch? batch = FindOpenBatch(command);
+        if (batch is not null)
+        {
+            RequireNoCycle(batch.Job, predecessor);
+        }
+
+        if (predecessor is not null)
+        {
+            claim.Job.After = sent.After;
+            if (!predecessor.Job.HasFollowers)
+            {
+                predecessor.Job.HasFollowers = true;
+                claims.Write(predecessor);
+            }
+        }
+
+        if (batch is not null)
+        {
+            claim.Job.Batch = batch.Job;
+            if (ended is { State: State.Failed or State.Cancelled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
+            {
+                // It counts instead of the job that it replaces.
+                claims.ReturnToBatch(ended);
+            }
+            else
+            {
+                batch.Open++;
+            }
+
+            batch.SinceMs = claims.NowMs;
+        }
+
+        claim.Job.WaitsForBatch = sent.WaitsForBatch;
+        AddBytes(work, claims.Enqueue(claim));
+        if (claim.Job.WaitsForBatch)
+        {
+            claims.OpenBatch(claim);
+        }
+    }
+
+    // Returns null if the job need not wait.
+    private Claim? FindPredecessor(ClaimCommand command, Claim claim)
+    {
+        Enqueue sent = command.Enqueue;
+        if (sent.After.Length == 0)
+        {
+            return null;
+        }
+
+        ClaimErrors.Require(
+            !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
+            "this job cannot follow another one, because it could wait for itself"
+        );
+        Claim? predecessor = claims.Find(sent.After);
+        if (predecessor is null ? !sent.HasPredecessorExisted : !ClaimRules.Of(predecessor.Work).IsJob)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. It was not added yet, was deleted, or is older than its retention"
+            );
+        }
+
+        return predecessor?.State switch
+        {
+            null or State.Succeeded => null,
+            State.Cancelled => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
+            _ => predecessor,
+        };
+    }
+
+    private void FollowAgain(Claim cancelled)
+    {
+        if (cancelled.Job.After.Length == 0)
+        {
+            return;
+        }
+
+        Claim predecessor = claims.Find(cancelled.Job.After)
+            ?? throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
+        switch (predecessor.State)
+        {
+            case State.Cancelled:
+                throw WrongState(predecessor, "was cancelled, so no job can follow it. Retry it first");
+            case State.Succeeded:
+                cancelled.Job.After = "";
+                break;
+            default:
+                predecessor.Job.HasFollowers = true;
+                claims.Write(predecessor);
+                break;
+        }
+    }
+
+    private void RequireNoCycle(string batch, Claim? predecessor)
+    {
+        for (int step = 0; step < MaxCycleLength && predecessor is not null; step++)
+        {
+            ClaimErrors.Require(
+                ClaimIds.Of(predecessor) != batch,
+                "this job follows the end of its own batch, so it would wait for itself"
+            );
+
+            // The predecessors of a job of this batch were checked when it was added.
+            predecessor = predecessor.Job.After.Length == 0 || predecessor.Job.Batch == batch ? null : claims.Find(predecessor.Job.After);
+        }
+    }
+
+    // Otherwise the batch would end before a job that its creator has put into it.
+    private void AddToBatch(Claim existing, ClaimCommand command)
+    {
+        if (existing.Job.Batch.Length > 0)
+        {
+            throw WrongState(existing, "is in another batch, and has not ended. Use another id");
+        }
+
+        JobBatch batch = FindOpenBatch(command)!;
+        RequireNoCycle(batch.Job, existing);
+        existing.Job.Batch = batch.Job;
+        batch.Open++;
+        batch.SinceMs = claims.NowMs;
+        claims.Write(existing);
+    }
+
+    private JobBatch? FindOpenBatch(ClaimCommand command)
+    {
+        Enqueue sent = command.Enqueue;
+        if (sent.Batch.Length == 0)
+        {
+            return null;
+        }
+
+        ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
+        if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0 })
+        {
+            return claims.FindBatch(sent.Batch);
+        }
+
+        throw new SwarmException(
+            SwarmErrorCode.FailedPrecondition,
+            $"the batch '{ForeignText.Clean(sent.Batch)}' has ended, or never existed. Add jobs before you close it, or in one of its jobs"
+        );
+    }
+}

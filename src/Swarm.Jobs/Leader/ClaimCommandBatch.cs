@@ -1,0 +1,457 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Jobs;
+
+/// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
+internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, FeatureCaller caller, ManagerStatusList managers)
+{
+    // The size of the claim of a lock.
+    private const int LockBytes = 300;
+
+    public static readonly ClaimResult Success = new();
+
+    private readonly SortedDictionary<string, WorkStatus> _work = new(StringComparer.Ordinal);
+
+    // A flood can have thousands of rejections in each second. To describe or throw each one would keep the writer busy.
+    private readonly Dictionary<(string Work, bool IsByCount), SwarmException> _fullErrors = [];
+    private MemoryBudget? _space;
+    private List<HostLease>? _leases;
+
+    private MemoryBudget Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
+
+    /// <summary>Executes commands, until the transaction is full.</summary>
+    public ClaimResults ExecuteAll(IEnumerable<ClaimCommand> commands)
+    {
+        var results = new ClaimResults { Results = { commands.TakeWhile((_, count) => HasRoom(count)).Select(Execute) } };
+        Complete();
+        return results;
+    }
+
+    /// <summary>Checks whether another command fits after <paramref name="count"/> commands.</summary>
+    public bool HasRoom(int count) => count < ClaimLimits.MaxBatch && !claims.IsFull;
+
+    /// <summary>Executes one command. Call <see cref="Complete"/> after the last one.</summary>
+    public ClaimResult Execute(ClaimCommand command)
+    {
+        try
+        {
+            return Apply(command);
+        }
+        catch (SwarmException e)
+        {
+            return ToResult(e);
+        }
+    }
+
+    /// <summary>Writes the status of the work that the commands changed.</summary>
+    public void Complete()
+    {
+        foreach (WorkStatus work in _work.Values.Where(work => !work.Equals(ClaimRecords.FindWork(claims.Store, work.Work))))
+        {
+            claims.Write(work);
+        }
+    }
+
+    private static ClaimResult ToResult(SwarmException error) =>
+        new()
+        {
+            Code = (int)RpcErrors.ToRpcException(error).StatusCode,
+            Error = error.Message,
+            Reason = error.Reason ?? "",
+        };
+
+    private static ClaimRules ValidateTarget(ClaimCommand command)
+    {
+        ClaimErrors.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
+        ClaimErrors.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
+        return ClaimRules.Of(command.Work);
+    }
+
+    private static void ValidateDelay(long milliseconds) =>
+        ClaimErrors.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
+
+    private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
+
+    private static SwarmException WrongState(Claim claim, string problem) =>
+        new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
+
+    private static string DescribeTarget(ClaimCommand command) => ClaimIds.Describe(new Claim { Work = command.Work, Key = command.Key });
+
+    private static Claim Require(Claim? stored, ClaimCommand command) =>
+        stored
+        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{DescribeTarget(command)} does not exist")
+        {
+            Reason = ClaimReasons.ClaimNotFound,
+        };
+
+    private ClaimResult Apply(ClaimCommand command)
+    {
+        Action action = command.ActionCase;
+        ClaimErrors.Require(
+            action != Action.None,
+            "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
+        );
+        if (caller.Role == CallerRole.JobClient)
+        {
+            RequireEnqueueOrRead(command);
+        }
+
+        if (
+            action is Action.SetSchedule or Action.RemoveSchedule or Action.PauseSchedule or Action.ResumeSchedule or Action.TriggerSchedule
+        )
+        {
+            return ChangeSchedule(command);
+        }
+
+        ClaimRules rules = ValidateTarget(command);
+        if (!rules.Has(action))
+        {
+            string advice = ClaimRules.Queue.Has(action) ? "Select a queue" : "Select another kind of work";
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(command.Work)} has no action {action}. {advice}");
+        }
+
+        Claim? stored = claims.Find(ClaimIds.Of(command));
+        switch (action)
+        {
+            case Action.Get or Action.Watch:
+                return new ClaimResult { Claim = stored is null ? null : Read(stored) };
+            case Action.Enqueue:
+                return AddJob(command, stored);
+            case Action.AddKey or Action.AcquireLock:
+                return Add(command, stored, rules);
+            case Action.Cancel:
+                Cancel(command.Work, stored, rules);
+                break;
+            case Action.Delete:
+                Delete(stored);
+                break;
+            case Action.DeleteIfFailed:
+                Delete(stored?.State == State.Failed ? stored : null);
+                break;
+            case Action.Retry:
+                ValidateDelay(command.Retry.KeepMs);
+                Retry(Require(stored, command), command.Retry.KeepMs);
+                break;
+            case Action.Revoke:
+                Revoke(Require(stored, command), command.FencingToken, rules);
+                break;
+            case Action.Pause or Action.Resume:
+                GetWork(command.Work).IsPaused = action == Action.Pause;
+                break;
+            case Action.RemoveWork:
+                RemoveWork(GetWork(command.Work));
+                break;
+            case Action.CloseBatch:
+                claims.CloseBatch(ClaimIds.Of(command));
+                break;
+            default:
+                ApplyReport(command, stored);
+                break;
+        }
+
+        return Success;
+    }
+
+    private static void RequireEnqueueOrRead(ClaimCommand command)
+    {
+        if (
+            command.ActionCase is not (Action.Enqueue or Action.Get)
+            || command.Enqueue
+                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
+                    or { WaitsForBatch: true }
+                    or { Batch.Length: > 0 }
+            || ClaimIds.GetKind(command.Work) != WorkKind.Queue
+        )
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "this client may only enqueue jobs, and read their states. It cannot change a waiting job or a batch. Use another client file"
+            );
+        }
+    }
+
+    private Claim Read(Claim stored)
+    {
+        Claim claim = ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset());
+        return caller.Role == CallerRole.JobClient ? ClaimExplanation.RemoveData(claim) : claim;
+    }
+
+    private WorkStatus? FindWork(string id)
+    {
+        if (!_work.TryGetValue(id, out WorkStatus? work) && ClaimRecords.FindWork(claims.Store, id) is { IsRemoved: false } stored)
+        {
+            work = stored;
+            _work.Add(id, work);
+        }
+
+        return work;
+    }
+
+    private WorkStatus GetWork(string id) =>
+        FindWork(id)
+        ?? throw new SwarmException(
+            SwarmErrorCode.NotFound,
+            $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
+        )
+        {
+            Reason = ClaimReasons.WorkNotFound,
+        };
+
+    private WorkStatus GetWorkWithFreeKeys(string id, ClaimRules rules)
+    {
+        WorkStatus work = GetWork(id);
+        if (work.Shards > 0 || rules.IsSingleton)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{ClaimIds.Describe(id)} has fixed keys, so you cannot add or remove one"
+            );
+        }
+
+        return work;
+    }
+
+    private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
+    {
+        ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
+        WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
+        if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
+        {
+            // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
+            stored.Stop = Stop.Move;
+            stored.Keyed.Checkpoint = ByteString.Empty;
+            stored.CheckpointNumber = ulong.MaxValue;
+            claims.Write(stored);
+        }
+
+        if (stored is not null)
+        {
+            return Success;
+        }
+
+        if (FindLimit(work, rules) is { } limit)
+        {
+            return ToResult(limit);
+        }
+
+        Claim claim = rules.IsHeldByCaller
+            ? CreateLock(command)
+            : new Claim
+            {
+                Work = command.Work,
+                Key = command.Key,
+                Keyed = new(),
+            };
+        AddBytes(work, claims.Enqueue(claim));
+        work.Waiting++;
+        return Success;
+    }
+
+    private Claim CreateLock(ClaimCommand command)
+    {
+        LockRecord sent = command.AcquireLock;
+        ClaimErrors.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
+        int slash = command.Key.LastIndexOf('/');
+        ClaimErrors.Require(slash > 0, "the key of a lock begins with its lease");
+        if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
+        }
+
+        return new Claim
+        {
+            Work = command.Work,
+            Key = command.Key,
+            LeaseId = lease.Id,
+            NodeId = lease.NodeId,
+
+            // The copy has no unknown fields, so a host cannot store more than this.
+            Lock = new() { Name = sent.Name, OnlyIfFree = sent.OnlyIfFree },
+        };
+    }
+
+    private SwarmException? FindLimit(WorkStatus work, ClaimRules rules)
+    {
+        long count = WorkProblems.CountOpen(work);
+        if (!rules.IsHeldByCaller)
+        {
+            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, rules);
+        }
+
+        // Full queues and keys must not prevent locks.
+        long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(rules.Kind) / 2 / LockBytes);
+        return count < maxLocks
+            ? null
+            : new SwarmException(
+                SwarmErrorCode.ResourceExhausted,
+                $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. Dispose each lock, and wait for fewer at a time"
+            );
+    }
+
+    private SwarmException? FindByteLimit(WorkStatus work, ClaimRules rules) =>
+        work.Bytes < Space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, rules))
+            ? null
+            : GetFullError(work, isByCount: false);
+
+    private SwarmException GetFullError(WorkStatus work, bool isByCount)
+    {
+        if (!_fullErrors.TryGetValue((work.Work, isByCount), out SwarmException? error))
+        {
+            string use = WorkProblems.DescribeUse(claims.Store, Space, work, claims.Counters, isByCount);
+            error = new SwarmException(SwarmErrorCode.ResourceExhausted, $"{ClaimIds.Describe(work.Work)} is full: {use}");
+            _fullErrors.Add((work.Work, isByCount), error);
+        }
+
+        return error;
+    }
+
+    // The controller writes the exact numbers, but only after the commands of a turn.
+    private void AddBytes(WorkStatus work, int bytes)
+    {
+        work.Bytes += bytes;
+        if (ClaimRules.Of(work.Work).IsJob)
+        {
+            claims.Counters.JobBytes += bytes;
+        }
+        else
+        {
+            claims.Counters.OtherBytes += bytes;
+        }
+    }
+
+    private void Cancel(string work, Claim? stored, ClaimRules rules)
+    {
+        GetWorkWithFreeKeys(work, rules);
+        if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
+        {
+            // Its caller would not be notified, and would wait for ever.
+            throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
+        }
+
+        if (stored is not null)
+        {
+            claims.Cancel(stored);
+        }
+    }
+
+    private void Delete(Claim? stored)
+    {
+        if (stored is { State: State.Running })
+        {
+            throw WrongState(
+                stored,
+                stored.Stop == Stop.Cancel ? "was cancelled, but still runs. Delete it after its end" : "is running. Cancel it first"
+            );
+        }
+
+        if (stored is not null)
+        {
+            claims.Delete(stored);
+        }
+    }
+
+    private void Retry(Claim stored, long keepMs)
+    {
+        if (stored.State == State.Succeeded)
+        {
+            throw WrongState(stored, "has succeeded. To run it again, delete it and enqueue it");
+        }
+
+        if (stored.Stop == Stop.Cancel)
+        {
+            throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
+        }
+
+        if (stored.Job is { } job)
+        {
+            job.KeepMs = Math.Max(job.KeepMs, keepMs);
+            job.RunAtMs = 0;
+            job.UnreadableBy.Clear();
+        }
+
+        if (stored.State == State.Waiting)
+        {
+            if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
+            {
+                // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
+                stored.Crashes.LostLeaseIds.RemoveAt(0);
+            }
+
+            claims.Release(stored);
+        }
+        else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).IsEndless)
+        {
+            claims.EndQuarantine(stored);
+        }
+        else if (stored.State != State.Running)
+        {
+            FollowAgain(stored);
+            claims.ReturnToBatch(stored);
+            stored.Failures = 0;
+            stored.Crashes?.Deaths = 0;
+            stored.Error = "";
+            stored.Job?.ErrorType = "";
+            claims.Enqueue(stored);
+        }
+    }
+
+    private void Revoke(Claim stored, long fencingToken, ClaimRules rules)
+    {
+        RequireOperator();
+        if (stored.State != State.Running)
+        {
+            throw WrongState(stored, "has no holder");
+        }
+
+        if (stored.FencingToken != fencingToken)
+        {
+            throw WrongState(stored, "has just got another holder. Check whether you still need to revoke it");
+        }
+
+        stored.FailedNodeId = stored.NodeId;
+        stored.NodeId = "";
+        if (rules.IsJob && stored.Stop != Stop.Cancel)
+        {
+            claims.Fail(stored, "an operator has taken the job from its host");
+        }
+        else
+        {
+            claims.Release(stored);
+        }
+    }
+
+    private void RemoveWork(WorkStatus work)
+    {
+        RequireOperator();
+        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => !lease.HasEnded && lease.Offers.Any(offer => offer.Work == work.Work)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"a host has {ClaimIds.Describe(work.Work)}. Remove it from the code, and wait until its lease has ended"
+            );
+        }
+
+        work.IsRemoved = true;
+    }
+
+    private void RequireOperator()
+    {
+        bool isWorker = caller.Role != CallerRole.Manager && claims.Store.Get<Node>(caller.NodeId) is not null;
+        if (isWorker || caller.Role == CallerRole.Worker)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "a worker cannot take work from other hosts. Use a manager or a client file"
+            );
+        }
+    }
+}

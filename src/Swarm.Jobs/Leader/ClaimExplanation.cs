@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>Adds to a claim what a reader needs, and the store does not contain. Pure.</summary>
+internal static class ClaimExplanation
+{
+    /// <summary>Changes a copy of a stored claim.</summary>
+    public static Claim AddTo(Claim claim, WorkStatus? work, DateTimeOffset now)
+    {
+        claim.Job?.AddedMs = GetAddedMs(claim);
+        claim.Explanation = new() { Cause = JobCauses.Of(claim) };
+        if (claim.State == State.Waiting && work is not null)
+        {
+            claim.Explanation.WaitReason = FindWaitReason(claim, work, now);
+        }
+
+        if (claim is { Failures: > 0, Error: "", State: State.Waiting or State.Failed })
+        {
+            claim.Error = "the queue was full, so only the log of the host has the error";
+        }
+
+        return claim;
+    }
+
+    /// <summary>Removes the data of the application from a copy of a stored claim. Lists do not contain it, so each reader may see them.</summary>
+    public static Claim RemoveData(Claim claim)
+    {
+        claim.Keyed?.Checkpoint = ByteString.Empty;
+        if (claim.Job is { } job)
+        {
+            job.Arguments = ByteString.Empty;
+            job.Headers = ByteString.Empty;
+            job.Checkpoint = ByteString.Empty;
+            job.Result = ByteString.Empty;
+            job.Next = null;
+        }
+
+        return claim;
+    }
+
+    /// <summary>Does the same for a copy of a run.</summary>
+    public static JobRun RemoveData(JobRun run)
+    {
+        run.HasData = false;
+        run.Arguments = ByteString.Empty;
+        run.Headers = ByteString.Empty;
+        run.Result = ByteString.Empty;
+        return run;
+    }
+
+    /// <summary>Prepares a copy of a stored schedule for a list.</summary>
+    public static JobSchedule RemoveData(JobSchedule schedule, IEnumerable<JobRun> lastRuns)
+    {
+        schedule.Job.Arguments = ByteString.Empty;
+        schedule.Job.Headers = ByteString.Empty;
+        schedule.LastRuns.Add(lastRuns);
+        return schedule;
+    }
+
+    public static long GetAddedMs(Claim claim) => claim.Job.AddedMs > 0 ? claim.Job.AddedMs : claim.SinceMs;
+
+    public static Outcome ToOutcome(State end) =>
+        end switch
+        {
+            State.Succeeded => Outcome.Succeeded,
+            State.Failed => Outcome.Failed,
+            _ => Outcome.Cancelled,
+        };
+
+    private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)
+    {
+        int suspicions = claim.CountLostHosts();
+        if (suspicions >= ClaimLimits.MaxDeaths)
+        {
+            return WaitReason.LostHosts;
+        }
+
+        if (claim.Job is { After.Length: > 0 } or { WaitsForBatch: true })
+        {
+            return claim.Job.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
+        }
+
+        if (work.IsPaused)
+        {
+            return WaitReason.Paused;
+        }
+
+        if (claim.Job?.RunAtMs > now.ToUnixTimeMilliseconds())
+        {
+            return WaitReason.Delay;
+        }
+
+        if (claim.DelayMs > 0 && claim.SinceMs + claim.DelayMs > now.ToUnixTimeMilliseconds())
+        {
+            return claim.Failures > 0 ? WaitReason.RetryDelay : WaitReason.Delay;
+        }
+
+        // If no claim of its kind lacks a host, only its group can hold it up.
+        WaitReason shared = suspicions > 0 ? work.SuspectWaitReason : work.WaitReason;
+        return shared == WaitReason.None && claim.Failures == 0 && ClaimRecords.GetGroup(claim).Length > 0 ? WaitReason.Group : shared;
+    }
+}

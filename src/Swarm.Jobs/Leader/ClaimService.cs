@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+
+namespace Swarm.Jobs;
+
+/// <summary>The gRPC service for leases and claims. Only the leader executes it. Thread-safe.</summary>
+internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDisposable
+{
+    // A host has two writes in flight. Without a limit, one caller could fill the queue of the writer.
+    private const int MaxCallsOfCaller = 16;
+
+    private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(30);
+    private readonly ClaimStreamsMachine _streams = new();
+    private readonly Dictionary<string, int> _calls = new(StringComparer.Ordinal);
+    private readonly Queue<System.Action> _delayed = new();
+    private readonly CallOrder _order = new();
+    private readonly LeaderLoop _loop;
+    private readonly PendingWrites _pending;
+    private readonly FeatureContext _feature;
+    private readonly LeaseRenewals _leases;
+    private readonly ILogger _logger;
+    private readonly Func<CancellationToken, Task<StoreView>> _read;
+    private Task _lastWrite = Task.CompletedTask;
+
+    public ClaimService(
+        FeatureContext feature,
+        LeaseRenewals leases,
+        Mailbox mailbox,
+        Func<CancellationToken, Task<StoreView>> read,
+        ILogger logger
+    )
+    {
+        _feature = feature;
+        _leases = leases;
+        _logger = logger;
+        _read = read;
+        _pending = new PendingWrites(mailbox.Time);
+        _loop = new LeaderLoop(feature, mailbox, _streams, ExecuteOutputs);
+    }
+
+    public void Start() => _loop.Start();
+
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+
+    public override async Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context)
+    {
+        RenewLeaseResponse response = await _leases.RenewAsync(request, FeatureCaller.From(context), context.CancellationToken);
+        response.AssignedIndex = _streams.GetAssignedIndex(request.LeaseId);
+        response.IsBusy = _pending.IsBusy;
+        return response;
+    }
+
+    public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
+    {
+        string nodeId = FeatureCaller.From(context).NodeId;
+        return _loop.Mailbox.RunAsync(() => ServeAsync(request.LeaseId, nodeId, responseStream, context.CancellationToken));
+    }
+
+    public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
+    {
+        using CallSlot slot = Enter($"write {FeatureCaller.From(context).NodeId}");
+        return await _pending.TrackAsync(() => WriteAsync(request, context));
+    }
+
+    private async Task<ClaimResults> WriteAsync(ClaimCommands request, ServerCallContext context)
+    {
+        FeatureCaller caller = FeatureCaller.From(context);
+        if (request.Commands.Count == 0)
+        {
+            _loop.Mailbox.Post(SubmitDelayed);
+            return new ClaimResults();
+        }
+
+        ulong term = _feature.LeadingTerm;
+        ClaimResults results = new();
+        bool hasWrites = false;
+        await _loop.Mailbox.RunAsync(async () =>
+        {
+            await (
+                _streams.CanDelay(request.Commands)
+                    ? SubmitWithNextCallAsync(Execute, context.CancellationToken)
+                    : SubmitAsync(Execute, context.CancellationToken)
+            );
+            foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
+            {
+                if (result.Code == 0)
+                {
+                    UpdateStreams(command, result.Claim, caller);
+                }
+            }
+        });
+        if (!hasWrites)
+        {
+            // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
+            await _leases.ConfirmLeadershipAsync(term);
+        }
+
+        return results;
+
+        void Execute(ClaimTransaction claims)
+        {
+            if (request.Sequence is { } sequence)
+            {
+                _order.Accept(sequence, caller.NodeId, _feature.LeadingTerm, claims.Store);
+            }
+
+            var batch = new ClaimCommandBatch(claims, caller, _feature.Managers);
+            bool isRetry = true;
+            ClaimResults? receipt = _feature.WriteOnce<ClaimResults>(claims.Store, context, () =>
+            {
+                isRetry = false;
+                results = request.Sequence is { SessionId: not 0 }
+                    ? HostSessions.Execute(claims, batch, request, caller.NodeId)
+                    : batch.ExecuteAll(request.Commands);
+                hasWrites = claims.HasWrites;
+                return hasWrites && request.Sequence is null
+                    ? new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } }
+                    : null;
+            });
+            if (isRetry)
+            {
+                // A receipt has no complete claims, so reads that shared the call run again.
+                results = new ClaimResults
+                {
+                    Results =
+                    {
+                        request.Commands.Zip(receipt!.Results, (command, result) =>
+                            command.ActionCase == Action.Get && !claims.IsFull ? batch.Execute(command) : result
+                        ),
+                    },
+                };
+            }
+        }
+    }
+
+    public override async Task List(
+        ListClaimsRequest request,
+        IServerStreamWriter<ListClaimsResponse> responseStream,
+        ServerCallContext context
+    )
+    {
+        using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
+        StoreView state = await _read(context.CancellationToken);
+        await _loop.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
+    }
+
+    public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
+    {
+        StoreView state = await _read(context.CancellationToken);
+        var response = new ListWorkResponse
+        {
+            Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
+            Problems = { WorkProblems.Find(state, _feature.Managers.Members) },
+        };
+        foreach (WorkStatus work in response.Work.Where(static work => work.Schedules > 0))
+        {
+            JobSchedule? named = ClaimRecords.FindSchedule(state, ClaimIds.GetName(work.Work));
+            work.Schedule = named is { IsDeclared: true } ? named.Status : null;
+        }
+
+        IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
+        foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
+        {
+            response.Hosts.Add(work, (uint)hosts);
+        }
+
+        return response;
+    }
+
+    public override async Task<ListSchedulesResponse> ListSchedules(ListSchedulesRequest request, ServerCallContext context)
+    {
+        ClaimErrors.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
+        StoreView state = await _read(context.CancellationToken);
+        string after = ClaimRecords.GetScheduleId(request.After);
+        IEnumerable<JobSchedule> schedules = state
+            .ResourcesByKind(ClaimRecords.ScheduleKind, ClaimRecords.GetScheduleId(request.Prefix), after)
+            .SkipWhile(resource => resource.Id == after)
+            .Take((int)request.Limit)
+            .Select(ClaimRecords.ReadSchedule)
+            .OfType<JobSchedule>()
+            .Select(schedule => ClaimExplanation.RemoveData(schedule, request.WithRuns ? HistoryRecords.FindRuns(state, schedule) : []));
+        return new ListSchedulesResponse { Schedules = { schedules } };
+    }
+
+    /// <summary>Adds to copies of claims what only this service knows.</summary>
+    public Task ExplainAsync(IEnumerable<Claim> claims) => _loop.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
+
+    private static void LogFailure(ILogger logger, Claim claim)
+    {
+        if (ClaimRules.Of(claim.Work).IsJob)
+        {
+            JobFailed(logger, ClaimIds.Describe(claim), claim.Error);
+        }
+        else
+        {
+            string arguments = ClaimRules.Of(claim.Work).IsSingleton ? claim.Work : $"{claim.Work} {claim.Key}";
+            WorkQuarantined(logger, ClaimIds.Describe(claim), claim.Error, arguments);
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 257,
+        Level = LogLevel.Error,
+        Message = "{Work} is {Reason}. Deploy a fix, or run 'swarmctl work retry {Arguments}'"
+    )]
+    private static partial void WorkQuarantined(ILogger logger, string work, string reason, string arguments);
+
+    [LoggerMessage(
+        EventId = 250,
+        Level = LogLevel.Error,
+        Message = "{Job} has failed, and does not run again unless you retry it: {Reason}"
+    )]
+    private static partial void JobFailed(ILogger logger, string job, string reason);
+
+    private void UpdateStreams(ClaimCommand command, Claim? read, FeatureCaller caller)
+    {
+        if (command.ActionCase == Action.Progress)
+        {
+            _streams.SetProgress(caller.NodeId, command);
+        }
+        else if (read is not null && command.ActionCase is Action.Get or Action.Watch)
+        {
+            _streams.Explain(read);
+            if (command.ActionCase == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
+            {
+                _loop.TryStep(_ => _streams.Watch(caller.NodeId, read));
+            }
+        }
+    }
+
+    private async Task SendListAsync(
+        StoreView state,
+        ListClaimsRequest request,
+        IServerStreamWriter<ListClaimsResponse> stream,
+        CancellationToken cancellationToken
+    )
+    {
+        WorkStatus? work = ClaimRecords.FindWork(state, request.Work);
+        DateTimeOffset now = _loop.Mailbox.Time.GetUtcNow();
+        int left = request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit);
+        string after = ClaimIds.Of(request.Work, request.After);
+        IEnumerable<Resource> all = state
+            .ResourcesByKind(ClaimRecords.ClaimKind, ClaimIds.Of(request.Work, ""), after)
+            .SkipWhile(r => r.Id == after);
+        foreach (Resource[] chunk in all.Chunk(ClaimLimits.MaxBatch / 2).TakeWhile(_ => left > 0))
+        {
+            IEnumerable<Claim> selected = chunk
+                .Select(ClaimRecords.ReadClaim)
+                .OfType<Claim>()
+                .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
+                .Take(left)
+                .Select(claim => _streams.Explain(ClaimExplanation.AddTo(ClaimExplanation.RemoveData(claim), work, now)));
+            var response = new ListClaimsResponse { Claims = { selected } };
+            left -= response.Claims.Count;
+            if (response.Claims.Count > 0)
+            {
+                await stream.WriteAsync(response, CancellationToken.None);
+            }
+
+            // A search in a long queue takes seconds. Writes need the mailbox meanwhile.
+            await _loop.Mailbox.InvokeAsync(static () => true);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    // Group commit: all calls that arrive during one write share the next log entry. An entry costs much more than a command.
+    private async Task SubmitAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken)
+    {
+        await _lastWrite;
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _lastWrite = ended.Task;
+        try
+        {
+            SubmitDelayed();
+            await SubmitNowAsync(execute, cancellationToken);
+        }
+        finally
+        {
+            ended.SetResult();
+        }
+    }
+
+    // So the end of a job usually shares its entry and its flush with the next job. It comes first, so no later command misses it.
+    private async Task SubmitWithNextCallAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken)
+    {
+        var submitted = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _delayed.Enqueue(() => submitted.SetResult(SubmitNowAsync(execute, cancellationToken)));
+        Task write;
+        using (_loop.Mailbox.Time.CreateTimer(_ => _loop.Mailbox.Post(SubmitDelayed), null, MaxReportDelay, Timeout.InfiniteTimeSpan))
+        {
+            write = await submitted.Task;
+        }
+
+        await write;
+    }
+
+    private void SubmitDelayed()
+    {
+        while (_delayed.TryDequeue(out System.Action? submit))
+        {
+            submit();
+        }
+    }
+
+    private async Task SubmitNowAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken) =>
+        await _feature.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
+
+    /// <summary>Counts a call until the result is disposed.</summary>
+    /// <exception cref="SwarmException">The caller has too many calls.</exception>
+    public CallSlot Enter(string caller)
+    {
+        lock (_calls)
+        {
+            int calls = _calls.GetValueOrDefault(caller);
+            if (calls == MaxCallsOfCaller)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"this caller has {calls} calls in progress. Wait for their end"
+                );
+            }
+
+            _calls[caller] = calls + 1;
+            return new CallSlot(_calls, caller);
+        }
+    }
+
+    public readonly struct CallSlot(Dictionary<string, int> calls, string caller) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (calls)
+            {
+                calls[caller]--;
+                if (calls[caller] == 0)
+                {
+                    calls.Remove(caller);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+// Crash counts, probation and quarantine. See "Lost hosts" in the README.
+internal sealed partial class ClaimTransaction
+{
+    // Lost hosts may never return to say whether they crashed. Endless work must not wait for them forever.
+    private const long MaxUndecidedMs = 5 * TimeSpan.MillisecondsPerMinute;
+
+    /// <summary>Clears the crash count of a claim, and ends its probation.</summary>
+    public static void ClearCrashes(Claim claim)
+    {
+        if (claim.Crashes is not { } crashes)
+        {
+            return;
+        }
+
+        ForgetLostHosts(claim);
+        crashes.Deaths = 0;
+        crashes.TrialSize = 0;
+        crashes.Quarantines = 0;
+        crashes.SuspectBuild = "";
+        crashes.CrashedHost = "";
+    }
+
+    /// <summary>Takes a claim from a lease whose process may have died. It becomes a suspect, unless it cannot be the cause.</summary>
+    public void ReleaseFromLostHost(Claim claim, HostLoss loss)
+    {
+        ClaimRules rules = ClaimRules.Of(claim.Work);
+        bool mayHaveRun = claim is not ({ Crashes.MustConfirmStart: true } or { Keyed.HasReturned: true });
+        if (mayHaveRun && rules.IsJob)
+        {
+            SuspectJob(claim, loss);
+        }
+        else if (mayHaveRun && rules.IsEndless)
+        {
+            SuspectEndlessWork(claim, loss);
+        }
+
+        EndRun(claim, Outcome.Lost);
+        Release(claim, IsUndecided(claim) ? MaxUndecidedMs : 0);
+    }
+
+    /// <summary>Tells a suspect what became of the process of a lost lease.</summary>
+    public void Settle(Claim claim, string leaseId, bool hasDied)
+    {
+        CrashRecord crashes = claim.Crashes;
+        if (!hasDied)
+        {
+            DropLostHost(claim, leaseId);
+            if (claim.CountLostHosts() == 0)
+            {
+                ClearCrashes(claim);
+                crashes.LastCrashMs = 0;
+            }
+
+            Write(claim);
+            return;
+        }
+
+        crashes.LostLeaseIds.Remove(leaseId);
+        crashes.DeadLeaseIds.Add(leaseId);
+        CountDeaths(crashes);
+        if (crashes.DeadLeaseIds.Count < ClaimLimits.MaxDeaths)
+        {
+            Write(claim);
+        }
+        else if (ClaimRules.Of(claim.Work).IsEndless)
+        {
+            Quarantine(claim);
+        }
+        else
+        {
+            Fail(
+                claim,
+                $"{ClaimLimits.MaxDeaths} processes have died while they held this job, and at least {crashes.Deaths} had started it. "
+                    + "Check whether its handler exits the process, or runs out of memory or stack"
+            );
+        }
+    }
+
+    /// <summary>Removes crashes from a suspect job, because other work has caused them.</summary>
+    public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
+    {
+        foreach (string leaseId in claim.Crashes.DeadLeaseIds.Where(leaseIds.Contains).ToList())
+        {
+            DropLostHost(claim, leaseId);
+        }
+
+        claim.Crashes.WasAcquitted = true;
+        Write(claim);
+    }
+
+    /// <summary>Gives a quarantined claim one more attempt in isolation. If that crashes too, the next quarantine is longer.</summary>
+    public void EndQuarantine(Claim claim)
+    {
+        DropLostHost(claim, claim.Crashes.DeadLeaseIds.FirstOrDefault(""));
+        claim.Error = "";
+        claim.IsFailedByLeader = false;
+        Release(claim);
+    }
+
+    private static bool IsUndecided(Claim claim) => claim.CountLostHosts() >= ClaimLimits.MaxDeaths && ClaimRules.Of(claim.Work).IsEndless;
+
+    private static void CountDeaths(CrashRecord crashes) =>
+        crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
+
+    private static void DropLostHost(Claim claim, string leaseId)
+    {
+        claim.DelayMs = IsUndecided(claim) ? 0 : claim.DelayMs;
+        claim.Crashes.LostLeaseIds.Remove(leaseId);
+        claim.Crashes.DeadLeaseIds.Remove(leaseId);
+        CountDeaths(claim.Crashes);
+    }
+
+    private static void ForgetLostHosts(Claim claim)
+    {
+        if (claim.Crashes is not { } crashes)
+        {
+            return;
+        }
+
+        crashes.LostLeaseIds.Clear();
+        crashes.DeadLeaseIds.Clear();
+        crashes.UnconfirmedLeaseId = "";
+        crashes.WasAcquitted = false;
+        crashes.IsOnProbation = false;
+    }
+
+    private static void SuspectJob(Claim job, HostLoss loss)
+    {
+        CrashRecord crashes = job.Crashes ??= new();
+
+        // Ordinary jobs do not report their start, so one that crashed immediately looks like one that never arrived.
+        if (job.CountLostHosts() == 0 && job is { IsLong: false, CheckpointNumber: 0 })
+        {
+            crashes.UnconfirmedLeaseId = job.LeaseId;
+        }
+
+        if (!loss.HadTrial || job.CountLostHosts() < CrashPolicy.IsolateAfter)
+        {
+            crashes.LostLeaseIds.Add(job.LeaseId);
+        }
+    }
+
+    private void SuspectEndlessWork(Claim claim, HostLoss loss)
+    {
+        CrashRecord crashes = claim.Crashes ??= new();
+        if (!crashes.IsOnProbation && !(loss.HadTrial && CrashPolicy.IsRecent(crashes.LastCrashMs, NowMs)))
+        {
+            crashes.ProbationDoublings = CrashPolicy.ExtendProbation(crashes.ProbationDoublings, crashes.LastCrashMs, NowMs);
+        }
+
+        // A crash during a trial does not count against bystanders. If several suspects shared the trial, it only splits their group.
+        int lost = claim.CountLostHosts();
+        if (lost >= CrashPolicy.IsolateAfter ? crashes.TrialSize <= 1 : lost == 0 || !loss.HadTrial)
+        {
+            crashes.LostLeaseIds.Add(claim.LeaseId);
+        }
+
+        claim.FailedNodeId = lost > 0 ? claim.NodeId : "";
+        crashes.CrashedHost = lost > 0 ? loss.Hostname : "";
+        crashes.TrialSize = loss.NextTrialSize;
+        crashes.IsOnProbation = true;
+        crashes.LastCrashMs = NowMs;
+    }
+
+    private void PrepareSuspect(Claim claim, HostLease lease)
+    {
+        if (claim.Crashes is not { } crashes)
+        {
+            return;
+        }
+
+        if (ClaimRules.Of(claim.Work).IsJob)
+        {
+            crashes.IsOnProbation = claim.CountLostHosts() > 0;
+            crashes.MustConfirmStart = crashes.IsOnProbation;
+        }
+        else if (claim.CountLostHosts() >= CrashPolicy.IsolateAfter)
+        {
+            if (IsUndecided(claim))
+            {
+                DropLostHost(claim, crashes.LostLeaseIds.FirstOrDefault(""));
+            }
+
+            // A first failover needs no confirmation: it can move thousands of keys, and cannot lead to a quarantine.
+            crashes.MustConfirmStart = true;
+            crashes.SuspectBuild = CrashPolicy.GetBuild(Store.Get<Node>(lease.NodeId));
+        }
+    }
+
+    private void Quarantine(Claim claim)
+    {
+        claim.Crashes.Quarantines++;
+        TimeSpan duration = CrashPolicy.GetQuarantine(claim.Crashes.Quarantines, claim.Crashes.ProbationDoublings);
+        uint crashes = claim.Crashes.Deaths + claim.Crashes.Quarantines - 1;
+        ClearHolder(claim, State.Failed);
+        claim.NodeId = "";
+        claim.DelayMs = (long)duration.TotalMilliseconds;
+        claim.IsFailedByLeader = true;
+        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because {crashes} processes in a row crashed while running it";
+        Write(claim);
+    }
+}

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+// What the start and the end of a job change beside the job: batches, rates, the handler of failures, and schedules.
+internal sealed partial class ClaimTransaction
+{
+    // The starts in this share of a period have one record, and count until the period of the last of them has ended.
+    private const int RateUsesPerPeriod = 32;
+
+    // Many jobs of one transaction count in the same record. It is written once.
+    private SortedDictionary<string, JobBatch>? _batches;
+    private SortedDictionary<string, RateUse>? _rateUses;
+
+    /// <summary>Gives a waiting job all that a caller has selected for a later one with the same key.</summary>
+    public static void TakeOver(Claim claim, JobSpec later)
+    {
+        JobClaims.Apply(claim, later);
+        claim.Job.Next = null;
+        claim.Job.LastRun = null;
+        claim.Failures = 0;
+        claim.Job.FailingSinceMs = 0;
+        claim.Error = "";
+        claim.Job.ErrorType = "";
+        claim.Job.UnreadableBy.Clear();
+        ForgetAttempts(claim);
+    }
+
+    /// <summary>Lets a waiting job begin anew. Neither a checkpoint nor the late result of a lost host may replace its next attempt.</summary>
+    public static void ForgetAttempts(Claim claim)
+    {
+        claim.NodeId = "";
+        claim.Job.Checkpoint = ByteString.Empty;
+    }
+
+    /// <summary>Finds a batch. Its changes are written at the end of the transaction.</summary>
+    /// <param name="job">The id of the claim that waits for it.</param>
+    public JobBatch? FindBatch(string job)
+    {
+        _batches ??= new(StringComparer.Ordinal);
+        if (!_batches.TryGetValue(job, out JobBatch? batch) && ReadBatch(job) is { } stored)
+        {
+            batch = stored;
+            _batches.Add(job, batch);
+            _bytes += batch.CalculateSize();
+        }
+
+        return batch;
+    }
+
+    /// <summary>Opens the batch of a job. The jobs of an earlier batch with this id stay in it, if some of them have not ended.</summary>
+    public void OpenBatch(Claim job)
+    {
+        string id = ClaimIds.Of(job);
+        JobBatch batch = FindBatch(id)
+            ?? new JobBatch
+            {
+                Job = id,
+                Work = job.Work,
+                Position = NextNumber(job.Position),
+                Ended = new(),
+            };
+        batch.IsClosed = false;
+        batch.SinceMs = NowMs;
+        _batches![id] = batch;
+    }
+
+    /// <summary>Closes the batch of a job, if it is open.</summary>
+    public void CloseBatch(string job)
+    {
+        if (FindBatch(job) is { IsClosed: false } batch)
+        {
+            batch.IsClosed = true;
+            HasWrites = true;
+        }
+    }
+
+    /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>
+    public void ReturnToBatch(Claim claim)
+    {
+        if (claim.Job.Batch.Length > 0 && FindBatch(claim.Job.Batch) is { } batch && batch.Position < claim.Position)
+        {
+            batch.Open++;
+            Count(batch.Ended, claim.State, -1);
+        }
+        else
+        {
+            claim.Job.Batch = "";
+        }
+    }
+
+    /// <summary>Notes that the attempt with a permit has started, or never will. From now on, it counts for one period.</summary>
+    public void UsePermit(Claim claim)
+    {
+        if (claim.Job is { Permit: { } permit })
+        {
+            claim.Job.Permit = null;
+            AddRateUse(claim.Work, partition: null, permit.PeriodMs);
+            AddRateUse(claim.Work, claim.Job.Partition, permit.PartitionPeriodMs);
+        }
+    }
+
+    /// <summary>Gets a copy of a schedule, which the caller can change. Null if it does not exist.</summary>
+    public JobSchedule? FindSchedule(string id)
+    {
+        Resource? resource = Store.Get<Resource>(ClaimRecords.GetScheduleId(id));
+        _bytes += resource is null ? 0 : ClaimRecords.GetSize(resource);
+        return ClaimRecords.ReadSchedule(resource);
+    }
+
+    /// <summary>Writes a schedule.</summary>
+    /// <returns>Its size in bytes.</returns>
+    public int Write(JobSchedule schedule)
+    {
+        int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, schedule));
+        _bytes += size;
+        HasWrites = true;
+        return size;
+    }
+
+    /// <summary>Removes a schedule, and the list of its last runs.</summary>
+    public void RemoveSchedule(JobSchedule schedule)
+    {
+        RemoveRecord(ClaimRecords.GetScheduleId(schedule.Id));
+        if (Store.Get<Resource>(HistoryRecords.GetScheduleId(schedule.Work, schedule.Id)) is { } runs)
+        {
+            RemoveRecord(runs.Id);
+        }
+    }
+
+    private static void Count(JobBatch.Types.Counts counts, State state, int change)
+    {
+        switch (state)
+        {
+            case State.Succeeded:
+                counts.Succeeded = Add(counts.Succeeded);
+                break;
+            case State.Failed:
+                counts.Failed = Add(counts.Failed);
+                break;
+            default:
+                counts.Cancelled = Add(counts.Cancelled);
+                break;
+        }
+
+        uint Add(uint count) => uint.CreateSaturating((long)count + change);
+    }
+
+    private JobBatch? ReadBatch(string job) => ClaimRecords.ReadBatch(Store.Get<Resource>(ClaimRecords.GetBatchId(job)));
+
+    private void CountInBatch(Claim claim, State end)
+    {
+        if (claim.Job is { Batch.Length: > 0 } && FindBatch(claim.Job.Batch) is { Open: > 0 } batch)
+        {
+            batch.Open--;
+            Count(batch.Ended, end, 1);
+        }
+    }
+
+    private void AddRateUse(string work, string? partition, long periodMs)
+    {
+        if (periodMs == 0)
+        {
+            return;
+        }
+
+        long slot = NowMs / Math.Max(1, periodMs / RateUsesPerPeriod);
+        string id = string.Create(
+            CultureInfo.InvariantCulture,
+            $"rate/{work}/{periodMs}/{slot}{(partition is null ? "" : "/")}{partition}"
+        );
+        _rateUses ??= new(StringComparer.Ordinal);
+        if (!_rateUses.TryGetValue(id, out RateUse? use))
+        {
+            use = ClaimRecords.ReadRateUse(Store.Get<Resource>(id)) ?? new RateUse { Work = work, PeriodMs = periodMs };
+            if (partition is not null)
+            {
+                use.Partition = partition;
+            }
+
+            _rateUses.Add(id, use);
+            _bytes += 3 * id.Length;
+        }
+
+        use.Count++;
+        use.SinceMs = NowMs;
+    }
+
+    private void AddFailureJob(Claim failed)
+    {
+        if (ClaimRecords.FindWork(Store, failed.Work + ClaimIds.FailureSuffix) is { HandlesFailures: true, IsRemoved: false } queue)
+        {
+            Enqueue(
+                new Claim
+                {
+                    Work = queue.Work,
+                    Key = NextNumber(above: 0).ToString(CultureInfo.InvariantCulture),
+                    Job = new()
+                    {
+                        Arguments = failed.Job.Arguments,
+                        Headers = failed.Job.Headers,
+                        TraceParent = failed.Job.TraceParent,
+                        Partition = failed.Job.Partition,
+                        Failure = new()
+                        {
+                            Key = failed.Key,
+                            Error = failed.Error,
+                            ErrorType = failed.Job.ErrorType,
+                        },
+                    },
+                }
+            );
+        }
+    }
+
+    private void WriteCounts()
+    {
+        foreach ((string id, JobBatch batch) in _batches ?? Enumerable.Empty<KeyValuePair<string, JobBatch>>())
+        {
+            if (!batch.Equals(ReadBatch(id)))
+            {
+                ClaimRecords.Write(Store, batch);
+            }
+        }
+
+        foreach ((string id, RateUse use) in _rateUses ?? Enumerable.Empty<KeyValuePair<string, RateUse>>())
+        {
+            ClaimRecords.Write(Store, id, use);
+        }
+    }
+}

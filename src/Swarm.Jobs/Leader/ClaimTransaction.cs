@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Store;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Jobs;
+
+/// <summary>The changes of the state of claims, in one transaction. Commands and the controller both use them. Not thread-safe.</summary>
+internal sealed partial class ClaimTransaction
+{
+    private const long MinCancelledKeepMs = TimeSpan.MillisecondsPerMinute;
+
+    private ClaimCounters? _counters;
+    private int _bytes;
+
+    private ClaimTransaction(IStoreTransaction tx)
+    {
+        Store = tx;
+        NowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
+    }
+
+    public IStoreTransaction Store { get; }
+
+    /// <summary>Gets the time of the transaction, in milliseconds since 1970.</summary>
+    public long NowMs { get; }
+
+    /// <summary>Gets the counters. Their changes are written at the end of the transaction.</summary>
+    public ClaimCounters Counters => _counters ??= ClaimRecords.GetCounters(Store);
+
+    /// <summary>Gets whether more claims must wait for the next transaction.</summary>
+    public bool IsFull => _bytes >= ClaimLimits.MaxBatchBytes;
+
+    /// <summary>Gets whether a claim, a schedule, a batch or the status of a work was changed.</summary>
+    public bool HasWrites { get; private set; }
+
+    public static void Run(IStoreTransaction tx, Action<ClaimTransaction> change)
+    {
+        var claims = new ClaimTransaction(tx);
+        change(claims);
+        claims.WriteCounts();
+        claims.WriteHistory();
+        if (claims._counters is { } counters && !counters.Equals(ClaimRecords.GetCounters(tx)))
+        {
+            ClaimRecords.Write(tx, counters);
+        }
+    }
+
+    /// <summary>Gets a copy of a claim, which the caller can change. Null if it does not exist.</summary>
+    public Claim? Find(string id)
+    {
+        Resource? resource = Store.Get<Resource>(id);
+        _bytes += resource is null ? 0 : ClaimRecords.GetSize(resource);
+        return ClaimRecords.ReadClaim(resource);
+    }
+
+    /// <summary>Writes a claim.</summary>
+    /// <returns>Its size in bytes.</returns>
+    public int Write(Claim claim)
+    {
+        if (claim.Crashes?.CalculateSize() == 0)
+        {
+            claim.Crashes = null;
+        }
+
+        int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, claim), claim);
+        _bytes += size;
+        HasWrites = true;
+        return size;
+    }
+
+    public void Write(WorkStatus work)
+    {
+        ClaimRecords.Write(Store, work);
+        HasWrites = true;
+    }
+
+    /// <summary>Removes a claim, whatever waits for it.</summary>
+    public void Remove(Claim claim)
+    {
+        if (claim.State is State.Waiting or State.Running)
+        {
+            CountInBatch(claim, State.Cancelled);
+        }
+
+        RemoveRecord(ClaimIds.Of(claim));
+    }
+
+    /// <summary>Removes a resource that <see cref="ClaimRecords"/> has written.</summary>
+    public void RemoveRecord(string resourceId)
+    {
+        Store.Remove<Resource>(resourceId);
+        _bytes += resourceId.Length;
+        HasWrites = true;
+    }
+
+    /// <summary>Removes a job that does not run. If other jobs follow it, it first ends for them.</summary>
+    public void Delete(Claim claim)
+    {
+        if (!claim.Job.HasFollowers)
+        {
+            Remove(claim);
+            return;
+        }
+
+        if (claim.State == State.Waiting)
+        {
+            CountInBatch(claim, State.Cancelled);
+        }
+
+        claim.Job.KeepMs = 0;
+        claim.Job.Next = null;
+        WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Cancelled);
+    }
+
+    /// <summary>Ends a waiting claim, or requests the holder of a running one to stop.</summary>
+    public void Cancel(Claim claim)
+    {
+        bool hadNext = claim.Job?.Next is not null;
+        claim.Job?.Next = null;
+        if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).IsEndless))
+        {
+            End(claim, State.Cancelled);
+        }
+        else if (claim.State == State.Running && (claim.Stop != Stop.Cancel || hadNext))
+        {
+            claim.Stop = Stop.Cancel;
+            Write(claim);
+        }
+    }
+
+    /// <summary>Puts a claim at the end of its queue.</summary>
+    /// <returns>Its size in bytes.</returns>
+    public int Enqueue(Claim claim)
+    {
+        claim.Position = NextNumber(claim.Position);
+        SetState(claim, State.Waiting);
+        claim.IsFailedByLeader = false;
+        return Write(claim);
+    }
+
+    /// <summary>Gives a waiting claim to a host, with a new fencing token.</summary>
+    public void Grant(Claim claim, HostLease lease, Claim.Types.Permit? permit = null)
+    {
+        if (ClaimRules.Of(claim.Work).IsJob)
+        {
+            StartRun(claim, lease);
+            claim.Job.Permit = permit;
+            claim.Job.RunAtMs = 0;
+        }
+
+        PrepareSuspect(claim, lease);
+        SetState(claim, State.Running);
+        claim.DelayMs = 0;
+        claim.LeaseId = lease.Id;
+        claim.NodeId = lease.NodeId;
+        claim.FencingToken = NextNumber(claim.FencingToken);
+        claim.CheckpointNumber = 0;
+        claim.FailedNodeId = "";
+        Write(claim);
+    }
+
+    /// <summary>Takes a claim from its holder. It keeps its place in the queue, unless it is a lock or was cancelled.</summary>
+    public void Release(Claim claim, long delayMs = 0)
+    {
+        if (claim.Stop == Stop.Cancel || ClaimRules.Of(claim.Work).IsHeldByCaller)
+        {
+            End(claim, State.Cancelled);
+            return;
+        }
+
+        EndRun(claim, Outcome.Released);
+        ClearHolder(claim, State.Waiting);
+        claim.DelayMs = delayMs;
+        if (claim.Job?.Next is { } next)
+        {
+            // Only one job with this key may wait. It keeps its place and its suspicions.
+            TakeOver(claim, next);
+            claim.DelayMs = Math.Max(delayMs, next.DelayMs);
+        }
+
+        Write(claim);
+    }
+
+    /// <summary>Lets a job fail, although no host has decided and logged this.</summary>
+    public void Fail(Claim claim, string reason)
+    {
+        claim.Error = reason;
+        claim.Job.ErrorType = "";
+        claim.IsFailedByLeader = true;
+        End(claim, State.Failed);
+    }
+
+    /// <summary>Ends a claim. Keys and locks are removed, failed jobs stay, and other jobs stay for their retention.</summary>
+    /// <param name="state">Its last state.</param>
+    /// <param name="details">As for <see cref="EndRun"/>.</param>
+    public void End(Claim claim, State state, JobRun? details = null)
+    {
+        if (claim.Job is not { } job)
+        {
+            RemoveRecord(ClaimIds.Of(claim));
+            return;
+        }
+
+        EndRun(claim, ClaimExplanation.ToOutcome(state), details);
+        UsePermit(claim);
+        CountInBatch(claim, state);
+        if (state == State.Failed)
+        {
+            AddFailureJob(claim);
+        }
+
+        if (job.Next is not null)
+        {
+            Claim next = JobClaims.Create(claim.Work, claim.Key, job.Next);
+            next.Job.HasFollowers = job.HasFollowers;
+            next.FencingToken = claim.FencingToken;
+            Enqueue(next);
+            return;
+        }
+
+        if (state == State.Cancelled)
+        {
+            // A job that is about to follow it must not take its absence for a success.
+            job.KeepMs = Math.Max(job.KeepMs, MinCancelledKeepMs);
+        }
+
+        if (state != State.Failed && job.KeepMs == 0 && !job.HasFollowers)
+        {
+            RemoveRecord(ClaimIds.Of(claim));
+            return;
+        }
+
+        WriteEnded(claim, state);
+    }
+
+    private void WriteEnded(Claim claim, State state)
+    {
+        ClearHolder(claim, state);
+        claim.NodeId = "";
+        claim.DelayMs = 0;
+        ForgetLostHosts(claim);
+        claim.Job.UnreadableBy.Clear();
+        if (state != State.Cancelled)
+        {
+            // A cancelled job waits for them again after a retry.
+            claim.Job.After = "";
+            claim.Job.WaitsForBatch = false;
+        }
+
+        claim.Job.FailingSinceMs = 0;
+        Write(claim);
+    }
+
+    private void ClearHolder(Claim claim, State state)
+    {
+        UsePermit(claim);
+        SetState(claim, state);
+        claim.LeaseId = "";
+        claim.Stop = Stop.None;
+        claim.Keyed?.HasReturned = false;
+        claim.IsLong = false;
+        claim.Crashes?.MustConfirmStart = false;
+    }
+
+    // A job that has only waited so far needs no second time.
+    private void SetState(Claim claim, State state)
+    {
+        if (ClaimRules.Of(claim.Work).IsJob)
+        {
+            claim.Job.AddedMs = ClaimExplanation.GetAddedMs(claim);
+        }
+
+        claim.State = state;
+        claim.SinceMs = NowMs;
+    }
+
+    // The time lets the numbers grow after the loss of all state. With milliseconds, a busy queue would be ahead of the clock.
+    public long NextNumber(long above)
+    {
+        long microseconds = NowMs * TimeSpan.MicrosecondsPerMillisecond;
+        Counters.LastNumber = Math.Max(Math.Max(Counters.LastNumber, above) + 1, microseconds);
+        return Counters.LastNumber;
+    }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>What reports need to know about the waiting and the failing jobs of one queue, without a search. Not thread-safe.</summary>
+internal sealed class BacklogIndex
+{
+    private readonly SortedDictionary<long, int> _dueInSecond = [];
+    private readonly Dictionary<string, int> _partitions = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the jobs that have failed for good, the newest first.</summary>
+    public SortedSet<FailingJob> Failed { get; } = [];
+
+    /// <summary>Gets the jobs that wait for a retry, the newest failure first.</summary>
+    public SortedSet<FailingJob> Retrying { get; } = [];
+
+    /// <summary>Gets both kinds by their causes.</summary>
+    public Dictionary<(ulong Cause, bool IsRetrying), SortedSet<FailingJob>> Causes { get; } = [];
+
+    /// <summary>Gets the number of waiting jobs of each partition that has a name.</summary>
+    public IReadOnlyDictionary<string, int> Partitions => _partitions;
+
+    /// <summary>Gets the time since which the oldest job is due, rounded down to a second. 0 if no job is due.</summary>
+    public long FindOldestMs(long nowMs)
+    {
+        long first = _dueInSecond.Keys.FirstOrDefault() * 1000;
+        return first <= nowMs ? first : 0;
+    }
+
+    /// <summary>Notes a job that appears in the store (1) or disappears (-1).</summary>
+    public void Count(ClaimEntry job, int sign)
+    {
+        if (job.Cause != 0)
+        {
+            CountFailure(job, sign);
+        }
+
+        if (job.State != State.Waiting)
+        {
+            return;
+        }
+
+        if (job.Partition.Length > 0 && (CollectionsMarshal.GetValueRefOrAddDefault(_partitions, job.Partition, out _) += sign) == 0)
+        {
+            _partitions.Remove(job.Partition);
+        }
+
+        if (!job.IsHeldBack)
+        {
+            long second = Math.Max(job.Due?.ToUnixTimeSeconds() ?? 0, job.SinceMs / 1000);
+            _dueInSecond[second] = _dueInSecond.GetValueOrDefault(second) + sign;
+            if (_dueInSecond[second] == 0)
+            {
+                _dueInSecond.Remove(second);
+            }
+        }
+    }
+
+    private void CountFailure(ClaimEntry entry, int sign)
+    {
+        var job = new FailingJob(entry.SinceMs, entry.Id);
+        (ulong, bool IsRetrying) cause = (entry.Cause, entry.State == State.Waiting);
+        SortedSet<FailingJob> all = cause.IsRetrying ? Retrying : Failed;
+        if (sign > 0)
+        {
+            all.Add(job);
+            (CollectionsMarshal.GetValueRefOrAddDefault(Causes, cause, out _) ??= []).Add(job);
+            return;
+        }
+
+        all.Remove(job);
+        if (Causes[cause].Remove(job) && Causes[cause].Count == 0)
+        {
+            Causes.Remove(cause);
+        }
+    }
+}
+
+/// <summary>The place of a job in a list of failures. The newest is the lowest.</summary>
+internal readonly record struct FailingJob(long SinceMs, string Id) : IComparable<FailingJob>
+{
+    public int CompareTo(FailingJob other) =>
+        SinceMs != other.SinceMs ? other.SinceMs.CompareTo(SinceMs) : string.CompareOrdinal(Id, other.Id);
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+
+namespace Swarm.Jobs;
+
+// The history of jobs. The runs of one transaction share a record, so a busy queue pays little for each of them.
+internal sealed partial class ClaimTransaction
+{
+    private const int MaxRunsOfSchedule = 10;
+    private const int MaxScheduleErrorLength = 200;
+
+    // The oldest stack traces give way first. So one that is still in use is written again after this time.
+    private static readonly TimeSpan StackTraceRefresh = TimeSpan.FromHours(1);
+
+    private SortedDictionary<string, List<JobRun>>? _runs;
+
+    /// <summary>Stores a stack trace, unless the history of the queue has it.</summary>
+    /// <returns>Its id. 0 for an empty one.</returns>
+    public ulong AddStackTrace(string work, string text)
+    {
+        if (text.Length == 0)
+        {
+            return 0;
+        }
+
+        ulong id = BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text))) | 1;
+        string resourceId = HistoryRecords.GetStackTraceId(work, id);
+        Resource? stored = Store.Get<Resource>(resourceId);
+        if (stored is null || Store.Now.ToDateTimeOffset() - stored.Meta?.UpdatedAt?.ToDateTimeOffset() > StackTraceRefresh)
+        {
+            HistoryRecords.Write(Store, resourceId, new JobHistoryRecord { StackTrace = text });
+            _bytes += text.Length;
+        }
+
+        return id;
+    }
+
+    /// <summary>Ends the running attempt of a job, and adds it to the history. Without one, it adds only the end of the job.</summary>
+    /// <param name="claim">The job, with the error of this attempt.</param>
+    /// <param name="details">What only the history keeps: the complete error, or the data. Null if there is nothing.</param>
+    public void EndRun(Claim claim, Outcome outcome, JobRun? details = null)
+    {
+        if (claim.Job is not { } job)
+        {
+            return;
+        }
+
+        JobRun? attempt = job.LastRun is { Outcome: Outcome.Running } running ? running : null;
+        attempt?.Outcome = outcome;
+        attempt?.EndedMs = NowMs;
+        if (outcome == Outcome.Released)
+        {
+            return;
+        }
+
+        JobRun run = details ?? new JobRun();
+        run.MergeFrom(attempt);
+        run.Key = claim.Key;
+        run.Outcome = outcome;
+        run.AddedMs = ClaimExplanation.GetAddedMs(claim);
+        run.EndedMs = NowMs;
+        run.Failures = claim.Failures;
+        run.Partition = job.Partition;
+        run.Planned = job.Planned;
+        run.Batch = job.Batch;
+        if (outcome is Outcome.Failed or Outcome.Retried)
+        {
+            run.Error = run.Error.Length > 0 ? run.Error : claim.Error;
+            run.ErrorType = job.ErrorType;
+        }
+
+        _runs ??= new(StringComparer.Ordinal);
+        if (!_runs.TryGetValue(claim.Work, out List<JobRun>? runs))
+        {
+            runs = [];
+            _runs.Add(claim.Work, runs);
+        }
+
+        runs.Add(run);
+        _bytes += run.CalculateSize();
+    }
+
+    private void StartRun(Claim claim, HostLease lease)
+    {
+        long due = Math.Max(claim.SinceMs + claim.DelayMs, claim.Job.RunAtMs);
+        string host = Store.Get<Node>(lease.NodeId)?.Description?.Hostname is { Length: > 0 and <= ClaimLimits.MaxKeyLength } name
+            ? name
+            : lease.NodeId;
+        claim.Job.LastRun = new JobRun
+        {
+            StartedMs = NowMs,
+            WaitedMs = Math.Max(0, NowMs - due),
+            Host = host,
+        };
+    }
+
+    private void WriteHistory()
+    {
+        foreach ((string work, List<JobRun> runs) in _runs ?? Enumerable.Empty<KeyValuePair<string, List<JobRun>>>())
+        {
+            if (ClaimRecords.FindWork(Store, work) is not { IsRemoved: false } status)
+            {
+                continue;
+            }
+
+            JobPeriod minute = JobPeriods.Advance(Store, status, NowMs);
+            runs.ForEach(run => JobPeriods.Count(minute, run));
+            ClaimRecords.Write(Store, status);
+            WriteRuns(work, HistorySeries.Successes, runs.FindAll(static run => run.Outcome == Outcome.Succeeded));
+            WriteRuns(work, HistorySeries.Failures, runs.FindAll(static run => run.Outcome != Outcome.Succeeded));
+            foreach (JobRun run in runs.Where(static run => run is { Planned: not null, Outcome: not (Outcome.Retried or Outcome.Lost) }))
+            {
+                AddToSchedule(work, run);
+            }
+        }
+    }
+
+    private void WriteRuns(string work, HistorySeries series, List<JobRun> runs)
+    {
+        if (runs.Count > 0)
+        {
+            HistoryRecords.Write(Store, HistoryRecords.GetId(series, work, NextNumber(above: 0)), new JobHistoryRecord { Runs = { runs } });
+        }
+    }
+
+    // A schedule that runs each second must not remove the last run of a nightly one.
+    private void AddToSchedule(string work, JobRun run)
+    {
+        if (Store.Get<Resource>(ClaimRecords.GetScheduleId(run.Planned.ScheduleId)) is null)
+        {
+            return;
+        }
+
+        string id = HistoryRecords.GetScheduleId(work, run.Planned.ScheduleId);
+        var record = new JobHistoryRecord { Runs = { HistoryRecords.Find(Store, id)?.Runs.TakeLast(MaxRunsOfSchedule - 1) ?? [] } };
+        JobRun brief = ClaimExplanation.RemoveData(run.Clone());
+        brief.Error = ForeignText.Cut(brief.Error, MaxScheduleErrorLength);
+        record.Runs.Add(brief);
+        HistoryRecords.Write(Store, id, record);
+    }
+}

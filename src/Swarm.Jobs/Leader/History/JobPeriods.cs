@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Store;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+
+namespace Swarm.Jobs;
+
+/// <summary>Counts what happens in a queue. The current minute is in the status of the queue, which each job rewrites anyway.</summary>
+internal static class JobPeriods
+{
+    /// <summary>Gets the current minute of a status, which the caller must write. An earlier minute moves to the history first.</summary>
+    public static JobPeriod Advance(IStoreTransaction tx, WorkStatus status, long nowMs)
+    {
+        long start = nowMs - (nowMs % HistoryRecords.MinuteMs);
+        JobPeriod? last = status.Minute;
+        if (last?.StartMs == start)
+        {
+            return last;
+        }
+
+        if (last is not null)
+        {
+            Store(tx, status.Work, HistorySeries.Minutes, last);
+            Store(tx, status.Work, HistorySeries.Hours, ToHour(last));
+        }
+
+        uint waiting = last?.Waiting ?? 0;
+        status.Minute = new JobPeriod
+        {
+            StartMs = start,
+            PreviousMs = last?.StartMs ?? 0,
+            WaitingBefore = waiting,
+            Waiting = waiting,
+            MaxWaiting = waiting,
+        };
+        return status.Minute;
+    }
+
+    public static JobPeriod ToHour(JobPeriod minute) => minute.WithStartMs(minute.StartMs - (minute.StartMs % HistoryRecords.HourMs));
+
+    public static void Count(JobPeriod period, JobRun run)
+    {
+        period.Succeeded += run.Outcome == Outcome.Succeeded ? 1 : 0;
+        period.Failed += run.Outcome == Outcome.Failed ? 1 : 0;
+        period.Cancelled += run.Outcome == Outcome.Cancelled ? 1 : 0;
+        period.Retried += run.Outcome == Outcome.Retried ? 1 : 0;
+        if (run is { StartedMs: > 0, Outcome: not Outcome.Lost })
+        {
+            period.Attempts++;
+            period.WaitedMs += run.WaitedMs;
+            period.DurationMs += run.DurationMs;
+            period.MaxWaitedMs = Math.Max(period.MaxWaitedMs, run.WaitedMs);
+            period.MaxDurationMs = Math.Max(period.MaxDurationMs, run.DurationMs);
+        }
+    }
+
+    /// <summary>Adds the numbers of another time of the same queue.</summary>
+    public static void Add(JobPeriod sum, JobPeriod part)
+    {
+        sum.Succeeded += part.Succeeded;
+        sum.Failed += part.Failed;
+        sum.Cancelled += part.Cancelled;
+        sum.Retried += part.Retried;
+        sum.Attempts += part.Attempts;
+        sum.WaitedMs += part.WaitedMs;
+        sum.DurationMs += part.DurationMs;
+        sum.MaxWaitedMs = Math.Max(sum.MaxWaitedMs, part.MaxWaitedMs);
+        sum.MaxDurationMs = Math.Max(sum.MaxDurationMs, part.MaxDurationMs);
+        sum.MaxWaiting = Math.Max(sum.MaxWaiting, part.MaxWaiting);
+    }
+
+    // A minute can come twice, after a step of the clock.
+    private static void Store(IStoreTransaction tx, string work, HistorySeries series, JobPeriod period)
+    {
+        string id = HistoryRecords.GetId(series, work, period.StartMs);
+        JobPeriod? stored = HistoryRecords.Find(tx, id)?.Period;
+        if (stored is not null)
+        {
+            Add(stored, period);
+        }
+
+        HistoryRecords.Write(tx, id, new JobHistoryRecord { Period = stored ?? period });
+    }
+}

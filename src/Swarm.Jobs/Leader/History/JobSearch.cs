@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
+using Match = Swarm.Api.Ext.ListMatchesResponse.Types.Match;
+using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>Finds jobs in one committed state, for one call. It takes turns with the other work of its mailbox. Not thread-safe.</summary>
+/// <param name="index">Has the ids of the running and the failing jobs. It can be ahead of the state.</param>
+/// <param name="mailbox">The mailbox of the caller.</param>
+/// <param name="cancellationToken">Ends the search.</param>
+internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mailbox, CancellationToken cancellationToken)
+{
+    private const int StepsPerTurn = 2_000;
+    private const int MaxRuns = 20;
+    private const int MaxMatches = 20;
+    private const int MaxMatchesOfKind = 5;
+
+    private static readonly MessageParser<ClaimFilterFields> FilterFields = ClaimFilterFields.Parser.WithDiscardUnknownFields(true);
+
+    private int _steps;
+
+    /// <summary>Describes a job of which only the history knows.</summary>
+    public static Claim ToClaim(string work, JobRun run) =>
+        new()
+        {
+            Work = work,
+            Key = run.Key,
+            State = run.Outcome switch
+            {
+                Outcome.Succeeded => State.Succeeded,
+                Outcome.Failed => State.Failed,
+                _ => State.Cancelled,
+            },
+            SinceMs = run.EndedMs,
+            Failures = run.Failures,
+            Error = ForeignText.Cut(ForeignText.Clean(run.Error), ClaimLimits.MaxErrorLength),
+            Job = new()
+            {
+                AddedMs = run.AddedMs,
+                ErrorType = run.ErrorType,
+                Partition = run.Partition,
+                Planned = run.Planned,
+                Batch = run.Batch,
+                LastRun = ClaimExplanation.RemoveData(run.WithError("")),
+            },
+        };
+
+    /// <exception cref="SwarmException">The token of the page is not valid.</exception>
+    public async Task<ListJobsResponse> ListAsync(ListJobsRequest request, WorkStatus queue)
+    {
+        var response = new ListJobsResponse();
+        IAsyncEnumerable<(Claim Job, string Token)> candidates = request.List switch
+        {
+            JobList.Waiting => ReadWaitingAsync(request, queue),
+            JobList.Running => ReadRunningAsync(request),
+            JobList.Retrying or JobList.Failed => ReadFailingAsync(request),
+            _ => ReadEndedAsync(request),
+        };
+        await foreach ((Claim job, string token) in candidates)
+        {
+            if (!IsSelected(request, job))
+            {
+                continue;
+            }
+
+            if (response.Jobs.Count == request.Limit)
+            {
+                response.NextPageToken = token;
+                break;
+            }
+
+            response.Jobs.Add(ClaimExplanation.RemoveData(job));
+        }
+
+        return response;
+    }
+
+    /// <summary>Finds the last runs of the jobs with an id, the newest first.</summary>
+    public async Task<List<JobRun>> FindRunsAsync(string work, string key, long addedMs)
+    {
+        List<JobRun> runs =
+        [
+            .. await FindRunsAsync(work, HistorySeries.Successes, key),
+            .. await FindRunsAsync(work, HistorySeries.Failures, key),
+        ];
+        if (!runs.Exists(IsWanted))
+        {
+            runs = await FindRunsAsync(work, HistorySeries.Schedules, key);
+        }
+
+        List<JobRun> sorted = [.. runs.Where(IsWanted).OrderByDescending(static run => run.EndedMs)];
+        return [.. sorted.Where(run => run.AddedMs == sorted[0].AddedMs).Take(MaxRuns)];
+
+        bool IsWanted(JobRun run) => run.Key == key && (addedMs == 0 || run.AddedMs == addedMs);
+    }
+
+    public async Task<IEnumerable<Match>> FindMatchesAsync(string text)
+    {
+        string[] all = [.. ClaimRecords.GetAllWork(state).Select(static w => w.Work).Where(static w => ClaimRules.Of(w).IsInBackups)];
+        var matches = new List<Match>();
+        await AddAsync("", ClaimRecords.ScheduleKind, ClaimRecords.GetScheduleId(""));
+        foreach (string work in all)
+        {
+            await AddAsync(work, ClaimRecords.ClaimKind, ClaimIds.Of(work, ""));
+            if (!ClaimRules.Of(work).IsJob)
+            {
+                continue;
+            }
+
+            List<JobRun> runs =
+            [
+                .. await FindRunsAsync(work, HistorySeries.Successes, text),
+                .. await FindRunsAsync(work, HistorySeries.Failures, text),
+            ];
+            IEnumerable<string> keys = runs.Select(static run => run.Key).Distinct().OrderBy(key => key != text);
+            matches.AddRange(keys.Take(MaxMatchesOfKind).Select(key => new Match { Work = work, Id = key }));
+        }
+
+        return matches.Distinct().OrderBy(match => match.Id != text).Take(MaxMatches);
+
+        async Task AddAsync(string work, string kind, string prefix)
+        {
+            if (state.Get<Resource>(prefix + text) is not null)
+            {
+                matches.Add(new Match { Work = work, Id = text });
+            }
+
+            int enough = Math.Min(MaxMatches, matches.Count + MaxMatchesOfKind);
+            foreach (Resource resource in state.ResourcesByKind(kind, prefix).TakeWhile(_ => matches.Count < enough))
+            {
+                await StepAsync();
+                if (resource.Id.AsSpan(prefix.Length).Contains(text, StringComparison.OrdinalIgnoreCase))
+                {
+                    matches.Add(new Match { Work = work, Id = resource.Id[prefix.Length..] });
+                }
+            }
+        }
+    }
+
+    /// <summary>Counts one step. After many of them, the other calls get a turn.</summary>
+    public async ValueTask StepAsync(int steps = 1)
+    {
+        _steps += steps;
+        if (_steps >= StepsPerTurn)
+        {
+            _steps = 0;
+            await mailbox.InvokeAsync(static () => true);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private static bool IsSelected(ListJobsRequest request, Claim claim) =>
+        IsSelected(request, claim.Job.Partition, claim.SinceMs)
+        && (request.Cause == 0 || request.Cause == JobCauses.Of(claim))
+        && claim.Error.Contains(request.ErrorText, StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsSelected(ListJobsRequest request, string partition, long sinceMs) =>
+        (request.Partition.Length == 0 || request.Partition == partition)
+        && sinceMs >= request.FromMs
+        && (request.UntilMs == 0 || sinceMs < request.UntilMs);
+
+    private static (long Number, string Id) ReadToken(string token) =>
+        token.Split('/', 2) is [var first, var id] && long.TryParse(first, CultureInfo.InvariantCulture, out long number)
+            ? (number, id)
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the token of the page is not valid. Begin with the first page");
+
+    private static string CreateToken(long number, string id) => string.Create(CultureInfo.InvariantCulture, $"{number}/{id}");
+
+    private static bool MayWait(ListJobsRequest request, Resource resource)
+    {
+        try
+        {
+            ClaimFilterFields fields = FilterFields.ParseFrom(resource.Payload.Value.Span);
+            return fields.State == State.Waiting && IsSelected(request, fields.Job?.Partition ?? "", fields.SinceMs);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
+
+    private async Task<List<JobRun>> FindRunsAsync(string work, HistorySeries series, string partOfKey)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(partOfKey);
+        var runs = new List<JobRun>();
+        foreach (Resource resource in state.ResourcesByKind(HistoryRecords.Kind, HistoryRecords.GetPrefix(series, work)))
+        {
+            await StepAsync();
+            if (resource.Payload.Value.Span.IndexOf(bytes) >= 0 && HistoryRecords.Read(resource) is { } record)
+            {
+                runs.AddRange(record.Runs.Reverse().Where(run => run.Key.Contains(partOfKey, StringComparison.Ordinal)));
+                await StepAsync(record.Runs.Count);
+            }
+        }
+
+        return runs;
+    }
+
+    private async IAsyncEnumerable<(Claim, string)> ReadWaitingAsync(ListJobsRequest request, WorkStatus queue)
+    {
+        string prefix = ClaimIds.Of(request.Work, "");
+        byte[] partition = Encoding.UTF8.GetBytes(request.Partition);
+        IEnumerable<Resource> all = state.ResourcesByKind(ClaimRecords.ClaimKind, prefix, prefix + request.PageToken);
+        foreach (Resource resource in queue.Waiting == 0 ? [] : all)
+        {
+            await StepAsync();
+            if (
+                resource.Payload.Value.Span.IndexOf(partition) >= 0
+                && MayWait(request, resource)
+                && ClaimRecords.ReadClaim(resource) is { } job
+            )
+            {
+                yield return (job, job.Key);
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<(Claim, string)> ReadRunningAsync(ListJobsRequest request)
+    {
+        string first = ClaimIds.Of(request.Work, request.PageToken);
+        List<string> ids = await index.ReadAsync(
+            (claims, _) =>
+                claims
+                    .Hosts.Values.Where(host => host.GetLoad(request.Work) > 0)
+                    .SelectMany(static host => host.Claims)
+                    .Where(claim => claim.Work.Id == request.Work)
+                    .Select(static claim => claim.Id)
+                    .ToList()
+        );
+        foreach (string id in ids.Where(id => string.CompareOrdinal(id, first) >= 0).Order(StringComparer.Ordinal))
+        {
+            await StepAsync();
+            if (ClaimRecords.FindClaim(state, id) is { State: State.Running } job)
+            {
+                yield return (job, job.Key);
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<(Claim, string)> ReadFailingAsync(ListJobsRequest request)
+    {
+        (long since, string id) = request.PageToken.Length > 0 ? ReadToken(request.PageToken) : (long.MaxValue, "");
+        FailingJob? next = new FailingJob(since, id);
+        bool isRetrying = request.List == JobList.Retrying;
+        while (next is { } first)
+        {
+            List<FailingJob> jobs = await index.ReadAsync((claims, _) => Take(claims, first));
+            next = jobs.Count > StepsPerTurn ? jobs[^1] : null;
+            foreach (FailingJob failing in jobs.Take(StepsPerTurn))
+            {
+                if (ClaimRecords.FindClaim(state, failing.Id) is { } job && job.SinceMs == failing.SinceMs)
+                {
+                    yield return (job, CreateToken(failing.SinceMs, failing.Id));
+                }
+            }
+
+            await StepAsync(jobs.Count);
+        }
+
+        List<FailingJob> Take(ClaimIndex claims, FailingJob first)
+        {
+            BacklogIndex? backlog = claims.Work.GetValueOrDefault(request.Work)?.Backlog;
+            SortedSet<FailingJob>? ofList = isRetrying ? backlog?.Retrying : backlog?.Failed;
+            SortedSet<FailingJob>? all = request.Cause == 0 ? ofList : backlog?.Causes.GetValueOrDefault((request.Cause, isRetrying));
+            return all is { Count: > 0 } && first.CompareTo(all.Max) <= 0
+                ? [.. all.GetViewBetween(first, all.Max).Take(StepsPerTurn + 1)]
+                : [];
+        }
+    }
+
+    private async IAsyncEnumerable<(Claim, string)> ReadEndedAsync(ListJobsRequest request)
+    {
+        bool wantsSuccesses = request.List == JobList.Succeeded;
+        string prefix = HistoryRecords.GetPrefix(wantsSuccesses ? HistorySeries.Successes : HistorySeries.Failures, request.Work);
+        (long last, string first) = request.PageToken.Length > 0 ? ReadToken(request.PageToken) : (0, "");
+        foreach (Resource resource in state.ResourcesByKind(HistoryRecords.Kind, prefix, prefix + first))
+        {
+            IList<JobRun> runs = HistoryRecords.Read(resource)?.Runs ?? [];
+            string id = resource.Id[prefix.Length..];
+            for (int i = (int)Math.Clamp(id == first ? last : runs.Count, -1, runs.Count - 1); i >= 0; i--)
+            {
+                if (wantsSuccesses || runs[i].Outcome == Outcome.Cancelled)
+                {
+                    yield return (ToClaim(request.Work, runs[i]), CreateToken(i, id));
+                }
+            }
+
+            await StepAsync(runs.Count);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Store;
+
+namespace Swarm.Jobs;
+
+/// <summary>Decides on the leader when the lease of a host ends. Deterministic state machine without clock or I/O. Not thread-safe.</summary>
+/// <remarks>The ends are only in memory, so a renewal writes nothing. The README of this feature explains why this is safe.</remarks>
+internal sealed class LeaseExpiryMachine : IClaimMachine
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    // The leases that can still be renewed.
+    private readonly Dictionary<string, HostLease> _valid = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Id, bool IsLong), Expiry> _expiries = [];
+    private readonly SortedSet<Expiry> _byTime = new(Comparer<Expiry>.Create(Compare));
+    private bool _isAlone;
+    private bool _isLeading;
+
+    public DateTimeOffset? NextTimer => _byTime.Min?.Due;
+
+    /// <summary>Gets the expirations that the adapter must store.</summary>
+    public Queue<Expiry> Expired { get; } = new();
+
+    /// <summary>Gets the last lease that the process of this manager has renewed. It does not end while this node is the whole cluster.</summary>
+    public string OwnLeaseId { get; private set; } = "";
+
+    // A former leader may have renewed each lease until now.
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _isLeading = true;
+        _isAlone = view.Count<Node>() == 1;
+        foreach (HostLease lease in ClaimRecords.GetAllLeases(view))
+        {
+            Extend(lease, now);
+        }
+    }
+
+    public void StopLeading()
+    {
+        _isLeading = false;
+        _valid.Clear();
+        _expiries.Clear();
+        _byTime.Clear();
+    }
+
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        if (!_isLeading)
+        {
+            return;
+        }
+
+        bool wasAlone = _isAlone;
+        _isAlone = view.Count<Node>() == 1;
+        if (wasAlone && !_isAlone && _valid.TryGetValue(OwnLeaseId, out HostLease? own))
+        {
+            // The host has relied on its lease until now, as after a renewal.
+            Extend(own, now);
+        }
+
+        foreach (StoreChange change in changes)
+        {
+            if (ClaimRecords.ReadLease(change.Subject as Resource) is not { } lease)
+            {
+                continue;
+            }
+
+            if (change.Action == ChangeAction.Remove || lease.HasEnded)
+            {
+                _valid.Remove(lease.Id);
+                SetExpiry(lease.Id, isLong: false, null);
+                if (change.Action == ChangeAction.Remove || lease.HasLongEnded)
+                {
+                    SetExpiry(lease.Id, isLong: true, null);
+                }
+            }
+            else if (change.Action == ChangeAction.Create)
+            {
+                Extend(lease, now);
+            }
+            else if (_valid.ContainsKey(lease.Id))
+            {
+                _valid[lease.Id] = lease;
+            }
+        }
+    }
+
+    public void OnTimer(DateTimeOffset now)
+    {
+        EndDue(isLong: false, now);
+        EndDue(isLong: true, now);
+    }
+
+    /// <summary>Renews a lease.</summary>
+    /// <returns>The lease. Null if it has ended, or belongs to another node.</returns>
+    public HostLease? Renew(string leaseId, string nodeId, bool isOwn, DateTimeOffset now)
+    {
+        if (!_valid.TryGetValue(leaseId, out HostLease? lease) || lease.NodeId != nodeId)
+        {
+            return null;
+        }
+
+        OwnLeaseId = isOwn && lease.Fate != HostLease.Types.Fate.Survived ? leaseId : OwnLeaseId;
+        Extend(lease, now);
+        return lease;
+    }
+
+    private static int Compare(Expiry x, Expiry y)
+    {
+        int order = (x.Due, x.IsLong).CompareTo((y.Due, y.IsLong));
+        return order != 0 ? order : string.CompareOrdinal(x.Id, y.Id);
+    }
+
+    private void SetExpiry(string id, bool isLong, DateTimeOffset? due)
+    {
+        if (_expiries.Remove((id, isLong), out Expiry? previous))
+        {
+            _byTime.Remove(previous);
+        }
+
+        if (due is { } time)
+        {
+            var expiry = new Expiry(id, isLong, time);
+            _expiries.Add((id, isLong), expiry);
+            _byTime.Add(expiry);
+        }
+    }
+
+    private void EndDue(bool isLong, DateTimeOffset now)
+    {
+        foreach (Expiry expiry in _byTime.TakeWhile(e => e.Due <= now).Where(e => e.IsLong == isLong).ToArray())
+        {
+            string id = expiry.Id;
+            SetExpiry(id, isLong, null);
+            if (_isAlone && id == OwnLeaseId && _valid.TryGetValue(id, out HostLease? own))
+            {
+                Extend(own, now);
+                continue;
+            }
+
+            _valid.Remove(id);
+            Expired.Enqueue(expiry);
+
+            // The write can fail. Its commit cancels this timer.
+            SetExpiry(id, isLong, now + RetryDelay);
+        }
+    }
+
+    private void Extend(HostLease lease, DateTimeOffset now)
+    {
+        if (!lease.HasEnded)
+        {
+            _valid[lease.Id] = lease;
+            SetExpiry(lease.Id, isLong: false, now + TimeSpan.FromMilliseconds(lease.DurationMs));
+        }
+
+        if (!lease.HasLongEnded)
+        {
+            uint longest = Math.Max(lease.DurationMs, lease.LongDurationMs);
+            SetExpiry(lease.Id, isLong: true, now + TimeSpan.FromMilliseconds(longest));
+        }
+    }
+
+    /// <summary>When a lease expires for its ordinary claims, or for its long ones.</summary>
+    public sealed record Expiry(string Id, bool IsLong, DateTimeOffset Due);
+}

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+
+namespace Swarm.Jobs;
+
+/// <summary>The I/O adapter of <see cref="LeaseExpiryMachine"/>. It responds to the renewals of hosts. Thread-safe.</summary>
+internal sealed partial class LeaseRenewals : IAsyncDisposable
+{
+    private const string WriteName = "leases";
+    private const int MaxProblems = 3;
+
+    private static readonly TimeSpan MaxProblemAge = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxConfirmDelay = TimeSpan.FromMilliseconds(100); // One Raft tick, by default.
+
+    private readonly LeaseExpiryMachine _machine = new();
+    private readonly LeaderLoop _loop;
+    private readonly FeatureContext _context;
+    private readonly ILogger _logger;
+    private readonly Func<ulong, TimeSpan, Task> _confirm;
+
+    // The last change of each lease that is not committed yet.
+    private readonly Dictionary<string, HostLease> _changing = new(StringComparer.Ordinal);
+    private (WorkProblem[] All, ulong Index, long Time) _problems = ([], 0, 0);
+    private volatile string _ownLeaseId = "";
+
+    /// <summary>Creates the adapter.</summary>
+    /// <param name="context">Provides the store.</param>
+    /// <param name="mailbox">Runs the work. Also provides the clock.</param>
+    /// <param name="confirm">Completes after a quorum has confirmed that this manager leads in a term. It may wait for a time.</param>
+    /// <param name="logger">Receives errors.</param>
+    public LeaseRenewals(FeatureContext context, Mailbox mailbox, Func<ulong, TimeSpan, Task> confirm, ILogger logger)
+    {
+        _context = context;
+        _confirm = confirm;
+        _logger = logger;
+        _loop = new LeaderLoop(context, mailbox, _machine, () =>
+        {
+            while (_machine.Expired.TryDequeue(out LeaseExpiryMachine.Expiry? expired))
+            {
+                End(expired);
+            }
+        });
+    }
+
+    public void Start() => _loop.Start();
+
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+
+    public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, FeatureCaller caller, CancellationToken cancellationToken)
+    {
+        LeaseWrites.Validate(request);
+        return _loop.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
+    }
+
+    /// <summary>
+    /// Gets whether a lease belongs to this process, and this node is the whole cluster. Nobody else could get its claims, so the lease lasts
+    /// as if it was renewed now.
+    /// </summary>
+    public bool IsOfOnlyNode(string leaseId)
+    {
+        StoreView state = _context.Committed;
+        return leaseId == _ownLeaseId
+            && state.Count<Node>() == 1
+            && _context.GetClusterStoppedError() is null
+            && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
+    }
+
+    /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
+    /// <exception cref="SwarmException">It does not.</exception>
+    public async Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay = default)
+    {
+        RequireTerm(term);
+        await _confirm(term, maxDelay);
+        RequireTerm(term);
+    }
+
+    private static void Update(HostLease lease, RenewLeaseRequest request)
+    {
+        lease.IsStopping |= request.IsStopping;
+        lease.Overload = request.Overload;
+        lease.IsStarting &= request.IsStarting;
+        lease.IsReplaced = false;
+        lease.Fate = lease.Fate == HostLease.Types.Fate.Died ? HostLease.Types.Fate.Unknown : lease.Fate;
+
+        // The copy has no unknown fields, so a host cannot store more than this.
+        lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;
+        lease.HasEnded = request.Release;
+        lease.HasLongEnded = request.Release;
+        lease.IsReleased = request.Release;
+    }
+
+    [LoggerMessage(EventId = 258, Level = LogLevel.Warning, Message = "Could not store a change to a host lease. It will be retried")]
+    private static partial void LeaseWriteFailed(ILogger logger, Exception error);
+
+    private async Task<RenewLeaseResponse> RenewInMailboxAsync(
+        RenewLeaseRequest request,
+        FeatureCaller caller,
+        CancellationToken cancellationToken
+    )
+    {
+        ulong term = _loop.Term;
+        RequireTerm(term);
+        if (!request.Release && _context.GetClusterStoppedError() is { } stopped)
+        {
+            throw stopped;
+        }
+
+        if (request.Create is not null && ClaimRecords.FindLease(_context.Committed, request.LeaseId) is null)
+        {
+            await _context.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
+        }
+
+        HostLease? lease = null;
+        _loop.Step(now => lease = _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
+        _ownLeaseId = _machine.OwnLeaseId;
+        if (lease is not null && request.Release)
+        {
+            await _context.SubmitAsync(
+                WriteName,
+                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
+                cancellationToken
+            );
+        }
+        else if (lease is not null)
+        {
+            StoreChanges(lease, request);
+        }
+
+        // If another manager was elected after the request was received, this manager must not promise anything.
+        await ConfirmLeadershipAsync(term, lease is not null && request.CanWait ? MaxConfirmDelay : TimeSpan.Zero);
+        return new RenewLeaseResponse
+        {
+            IsValid = lease is not null && !request.Release,
+            Rejection = lease?.Rejection ?? "",
+            Term = term,
+            Padding = request.Padding,
+            SessionId = lease?.SessionId ?? 0,
+            Problems = { GetProblems() },
+            IsRestored = request.IsStarting && _context.IsRestored,
+        };
+    }
+
+    private WorkProblem[] GetProblems()
+    {
+        StoreView state = _context.Committed;
+        TimeProvider time = _loop.Mailbox.Time;
+        if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
+        {
+            _problems = (
+                [
+                    .. WorkProblems
+                        .Find(state, _context.Managers.Members)
+                        .OrderBy(static p => p.Kind == WorkProblem.Types.Kind.Quarantined)
+                        .Take(MaxProblems),
+                ],
+                state.Index,
+                time.GetTimestamp()
+            );
+        }
+
+        return _problems.All;
+    }
+
+    // The response does not wait for the disk. If the write fails, the next renewal repeats it.
+    private void StoreChanges(HostLease lease, RenewLeaseRequest request)
+    {
+        // A host can send renewals faster than the disk stores them. Only the start of its stop must not wait for an earlier change.
+        bool isWaiting = _changing.TryGetValue(lease.Id, out HostLease? pending) && (pending.IsStopping || !request.IsStopping);
+        HostLease wanted = lease.ShallowCopy();
+        Update(wanted, request);
+        if (!isWaiting && !wanted.Equals(lease))
+        {
+            _changing[lease.Id] = wanted;
+            _loop.Mailbox.Observe(
+                WriteAsync(tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), () => _changing.Remove(lease.Id))
+            );
+        }
+    }
+
+    private async Task WriteAsync(Action<IStoreTransaction> write, Action? completed = null)
+    {
+        try
+        {
+            await _context.SubmitAsync(WriteName, write, _loop.Stopping);
+        }
+        catch (Exception e)
+        {
+            if (e is not (OperationCanceledException or SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown }))
+            {
+                LeaseWriteFailed(_logger, e);
+            }
+        }
+
+        completed?.Invoke();
+    }
+
+    private void End(LeaseExpiryMachine.Expiry expired)
+    {
+        ulong term = _loop.Term;
+        _loop.Mailbox.Observe(WriteAsync(Write));
+
+        void Write(IStoreTransaction tx)
+        {
+            // Between two terms of this manager, another leader may have renewed the lease.
+            RequireTerm(term);
+            LeaseWrites.End(tx, expired.Id, expired.IsLong);
+        }
+    }
+
+    private void RequireTerm(ulong term)
+    {
+        if (term == 0 || term != _context.LeadingTerm)
+        {
+            throw ClaimErrors.NotLeader();
+        }
+    }
+}

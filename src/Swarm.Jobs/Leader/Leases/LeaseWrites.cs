@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+
+namespace Swarm.Jobs;
+
+/// <summary>Creates and changes the stored leases of hosts.</summary>
+internal static class LeaseWrites
+{
+    private const int MaxIdLength = 64;
+
+    /// <exception cref="SwarmException">The request is not valid.</exception>
+    public static void Validate(RenewLeaseRequest request)
+    {
+        ClaimErrors.Require(
+            request.LeaseId.Length > 0,
+            "the lease id is missing, so this host is incompatible with the leader. Run the same version on both"
+        );
+        bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
+        ClaimErrors.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
+        ClaimErrors.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
+        ClaimErrors.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
+        if (request.Create is not { } lease)
+        {
+            return;
+        }
+
+        bool isValidDuration = lease.DurationMs > 0 && lease.DurationMs <= ClaimLimits.MaxLeaseDuration.TotalMilliseconds;
+        ClaimErrors.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
+        ClaimErrors.Require(
+            lease.LongDurationMs <= ClaimLimits.MaxLongLeaseDuration.TotalMilliseconds,
+            "the lease for long claims is too long"
+        );
+        ClaimErrors.Require(
+            lease.ProcessId.Length <= MaxIdLength && request.StoppedProcessIds.Count <= ClaimLimits.MaxStoppedProcesses,
+            "the ids of the processes are not valid"
+        );
+        ClaimErrors.Require(
+            request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
+            "the lowest fencing token is out of range"
+        );
+        ClaimErrors.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
+        foreach (WorkOffer offer in lease.Offers)
+        {
+            int maxShards = ClaimRules.Of(offer.Work).IsKeySet ? ClaimLimits.MaxShards : 0;
+            ClaimErrors.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
+            ClaimErrors.Require(
+                offer.Concurrency <= ClaimLimits.MaxConcurrency
+                    && offer.Shards <= maxShards
+                    && offer.KeepFailedMs >= 0
+                    && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
+                "a number of the work is too large"
+            );
+            ClaimErrors.Require(offer.KeepMs >= 0 && offer.KeepMs <= ClaimLimits.MaxDelay.TotalMilliseconds, "the retention is not valid");
+            ClaimErrors.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
+            offer.Schedule = offer.Schedule is null ? null : ScheduledJobs.Validate(offer.Schedule);
+        }
+    }
+
+    /// <summary>Stores a new lease, and the work that the cluster does not know yet.</summary>
+    /// <exception cref="SwarmException">The node has too many leases, or must wait for the removal of its work.</exception>
+    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, FeatureCaller caller)
+    {
+        string nodeId = caller.NodeId;
+        if (ClaimRecords.FindLease(tx, request.LeaseId) is not null)
+        {
+            return;
+        }
+
+        List<HostLease> earlier = [.. ClaimRecords.GetAllLeases(tx).Where(lease => lease.NodeId == nodeId)];
+        // This process has the lock of the only log, so the earlier process has ended. With other nodes, a copy of it could have a leader.
+        bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
+        if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesOfNode)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait until some of them have ended");
+        }
+
+        foreach (HostLease lease in earlier)
+        {
+            HostLease replaced = lease.WithIsReplaced(true).WithFate(FindFate(lease, request));
+            replaced.HasEnded |= endsEarlier;
+            replaced.HasLongEnded |= endsEarlier;
+            if (!replaced.Equals(lease))
+            {
+                ClaimRecords.Write(tx, replaced);
+            }
+        }
+
+        var created = new HostLease
+        {
+            Id = request.LeaseId,
+            NodeId = nodeId,
+            DurationMs = request.Create.DurationMs,
+            LongDurationMs = request.Create.LongDurationMs,
+            ProcessId = request.Create.ProcessId,
+            Number = request.Create.Number,
+            IsStarting = request.IsStarting,
+            IsStopping = request.IsStopping,
+        };
+        Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
+        foreach (WorkOffer offer in request.Create.Offers.DistinctBy(static offer => offer.Work))
+        {
+            AddOffer(tx, created, offer, known);
+        }
+
+        ClaimTransaction.Run(tx, claims => created.Position = claims.NextNumber(above: request.MinFencingToken));
+        created.SessionId = HostSessions.Open(tx, created);
+        ClaimRecords.Write(tx, created);
+    }
+
+    /// <summary>Stores a queue that no host has offered yet.</summary>
+    /// <exception cref="SwarmException">The cluster has too much work, or is still removing this queue.</exception>
+    public static WorkStatus CreateQueue(IStoreTransaction tx, string id, string nodeId)
+    {
+        Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
+        var sender = new HostLease { NodeId = nodeId };
+        AddOffer(tx, sender, new WorkOffer { Work = id }, known);
+        return sender.Rejection.Length == 0 ? known[id] : throw new SwarmException(SwarmErrorCode.ResourceExhausted, sender.Rejection);
+    }
+
+    /// <summary>Changes a lease, unless it has ended.</summary>
+    public static void Change(IStoreTransaction tx, string leaseId, Action<HostLease> change)
+    {
+        if (ClaimRecords.FindLease(tx, leaseId) is { HasEnded: false } lease)
+        {
+            change(lease);
+            ClaimRecords.Write(tx, lease);
+        }
+    }
+
+    /// <summary>Ends a lease, perhaps also for its long claims.</summary>
+    public static void End(IStoreTransaction tx, string leaseId, bool isLong)
+    {
+        if (ClaimRecords.FindLease(tx, leaseId) is { HasLongEnded: false } lease && (isLong || !lease.HasEnded))
+        {
+            ClaimRecords.Write(tx, lease.WithHasEnded(true).WithHasLongEnded(isLong));
+        }
+    }
+
+    private static bool IsValid(QueueLimits.Types.Rate? rate) =>
+        rate is null || (rate is { Count: > 0, PeriodMs: > 0 } && rate.PeriodMs <= ClaimLimits.MaxDelay.TotalMilliseconds);
+
+    // Unknown fields could have any size.
+    private static QueueLimits? Copy(QueueLimits? limits) =>
+        limits is null
+            ? null
+            : new QueueLimits
+            {
+                Total = limits.Total,
+                PerPartition = limits.PerPartition,
+                Rate = Copy(limits.Rate),
+                RatePerPartition = Copy(limits.RatePerPartition),
+            };
+
+    private static QueueLimits.Types.Rate? Copy(QueueLimits.Types.Rate? rate) =>
+        rate is null ? null : new() { Count = rate.Count, PeriodMs = rate.PeriodMs };
+
+    private static Fate FindFate(HostLease earlier, RenewLeaseRequest request)
+    {
+        if (earlier.ProcessId == request.Create.ProcessId)
+        {
+            // The request for a lease that the process has given up can arrive late.
+            return earlier.Number < request.Create.Number ? Fate.Survived : earlier.Fate;
+        }
+
+        return earlier.Fate == Fate.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId) ? Fate.Survived : Fate.Died;
+    }
+
+    private static void AddOffer(IStoreTransaction tx, HostLease lease, WorkOffer offer, Dictionary<string, WorkStatus> known)
+    {
+        if (known.GetValueOrDefault(offer.Work) is { IsRemoved: true })
+        {
+            // Otherwise some of the removed jobs would run. The host repeats its call.
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"the leader is still removing {ClaimIds.Describe(offer.Work)}");
+        }
+
+        if (FindRejection(offer, lease.NodeId, known) is { } rejection)
+        {
+            lease.Rejection = rejection;
+            return;
+        }
+
+        lease.Offers.Add(
+            new WorkOffer
+            {
+                Work = offer.Work,
+                Concurrency = offer.Concurrency,
+                Schedule = offer.Schedule,
+                KeepMs = offer.KeepMs,
+                Limits = Copy(offer.Limits),
+                Shards = offer.Shards,
+                KeepFailedMs = offer.KeepFailedMs,
+            }
+        );
+        if (!known.TryGetValue(offer.Work, out WorkStatus? work))
+        {
+            known[offer.Work] = work = new WorkStatus
+            {
+                Work = offer.Work,
+                Shards = offer.Shards,
+                Creator = lease.NodeId,
+            };
+            ClaimRecords.Write(tx, work);
+        }
+
+        if (offer.HandlesFailures && !work.HandlesFailures)
+        {
+            ClaimRecords.Write(tx, work.WithHandlesFailures(true));
+        }
+    }
+
+    private static string? FindRejection(WorkOffer offer, string nodeId, Dictionary<string, WorkStatus> known)
+    {
+        if (known.TryGetValue(offer.Work, out WorkStatus? work))
+        {
+            // With two numbers of shards, two hosts would own the same item.
+            return work.Shards == offer.Shards
+                ? null
+                : $"{ClaimIds.Describe(offer.Work)} has {work.Shards} shards, but this host has {offer.Shards}. Use the same number, or a new name";
+        }
+
+        // A node can create work only while there is room for as much work of other nodes.
+        bool hasRoom = known.Values.Count(other => other.Creator == nodeId) < ClaimLimits.MaxWork - known.Count;
+        return hasRoom ? null : $"the cluster has no room for {ClaimIds.Describe(offer.Work)}. Remove unused work, then restart this host";
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Manager;
+
+namespace Swarm.Jobs;
+
+/// <summary>The schedules of one queue: which of them the controller must check, and when. Not thread-safe.</summary>
+internal sealed class ScheduleIndex
+{
+    private static readonly Comparer<(DateTimeOffset Due, string Id)> ByDue = Comparer<(DateTimeOffset Due, string Id)>.Create(
+        static (a, b) => a.Due != b.Due ? a.Due.CompareTo(b.Due) : string.CompareOrdinal(a.Id, b.Id)
+    );
+
+    private readonly Dictionary<string, DateTimeOffset?> _dueById = new(StringComparer.Ordinal);
+    private readonly SortedSet<(DateTimeOffset Due, string Id)> _due = new(ByDue);
+    private readonly SortedDictionary<string, string> _problems = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _openJobs = new(StringComparer.Ordinal);
+
+    public int Count => _dueById.Count;
+
+    /// <summary>Gets the ids of the schedules to check. Some can have been removed.</summary>
+    public WorkQueue<string> Changed { get; } = new();
+
+    /// <summary>Gets the schedule that the code of the hosts has. Null if there is none.</summary>
+    public JobSchedule? Declared { get; private set; }
+
+    public DateTimeOffset? NextDue => _due.Count == 0 ? null : _due.Min.Due;
+
+    /// <summary>Gets the schedules that have a next time, the earliest first.</summary>
+    public IEnumerable<(DateTimeOffset Due, string Id)> Due => _due;
+
+    public bool Contains(string id) => _dueById.ContainsKey(id);
+
+    public int CountOpenJobs(string id) => _openJobs.GetValueOrDefault(id);
+
+    /// <summary>Describes the first problem. Empty if there is none.</summary>
+    public string DescribeProblems()
+    {
+        if (_problems.Count == 0)
+        {
+            return "";
+        }
+
+        (string id, string problem) = _problems.First();
+        return $"the schedule '{id}'{(_problems.Count > 1 ? $" (and {_problems.Count - 1} more)" : "")}: {ForeignText.Clean(problem)}";
+    }
+
+    public void Add(JobSchedule schedule)
+    {
+        _dueById.Add(schedule.Id, null);
+        Changed.Add(schedule.Id);
+        Declared = schedule.IsDeclared ? schedule : Declared;
+        if (schedule.Status.Problem.Length > 0)
+        {
+            _problems.Add(schedule.Id, schedule.Status.Problem);
+        }
+    }
+
+    public void Remove(string id)
+    {
+        SetDue(id, null);
+        _dueById.Remove(id);
+        _problems.Remove(id);
+        Declared = Declared?.Id == id ? null : Declared;
+    }
+
+    public void SetDue(string id, DateTimeOffset? due)
+    {
+        if (_dueById[id] is { } before)
+        {
+            _due.Remove((before, id));
+        }
+
+        _dueById[id] = due;
+        if (due is { } next)
+        {
+            _due.Add((next, id));
+        }
+    }
+
+    /// <summary>Moves some of the schedules that are due to <see cref="Changed"/>, until it has a length.</summary>
+    public void TakeDue(DateTimeOffset now, int length)
+    {
+        while (Changed.Count < length && NextDue <= now)
+        {
+            string id = _due.Min.Id;
+            SetDue(id, null);
+            Changed.Add(id);
+        }
+    }
+
+    /// <summary>Notes a job that appears in the store (1) or disappears (-1).</summary>
+    public void CountJob(ClaimEntry job, int sign)
+    {
+        if (job.ScheduleId is not { } id)
+        {
+            return;
+        }
+
+        Changed.Add(id);
+        if (job.IsOpen)
+        {
+            _openJobs[id] = CountOpenJobs(id) + sign;
+            if (_openJobs[id] == 0)
+            {
+                _openJobs.Remove(id);
+            }
+        }
+    }
+}

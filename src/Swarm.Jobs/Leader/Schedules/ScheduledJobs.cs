@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using Missed = Swarm.Api.Ext.ScheduleRule.Types.Missed;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Overlap = Swarm.Api.Ext.ScheduleRule.Types.Overlap;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+/// <summary>The jobs of one schedule. Each planned time adds at most one, whose id contains this time. Valid for one plan.</summary>
+internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStoreReader head) : CronPlanner
+{
+    private const int MaxShortReason = 200;
+
+    private static readonly TimeSpan NoDeadline = TimeSpan.FromDays(100 * 365);
+
+    protected override string Rule => $"{schedule.Rule.Expression} ({schedule.Rule.TimeZone})";
+
+    protected override bool IsPaused => schedule.IsPaused || (schedule.IsDeclared && work.Status!.IsPaused);
+
+    protected override DateTimeOffset? ChangedAt => DateTimeOffset.FromUnixTimeMilliseconds(schedule.ChangedMs);
+
+    protected override bool IsRunning => work.Schedules.CountOpenJobs(schedule.Id) >= (IsParallel ? ClaimLimits.MaxOverlappingRuns : 1);
+
+    // A job of another schedule waits for its workers, which can have been scaled to zero.
+    protected override bool LacksHost => schedule.IsDeclared && work.UnusedSince is not null;
+
+    protected override ulong NextRunNumber => schedule.Runs + 1;
+
+    protected override int MaxCatchUp => schedule.Rule.Missed == Missed.RunAll ? (int)schedule.Rule.MaxMissed : 1;
+
+    // An application can set a schedule per customer, so those must stay small, and cheap after a long outage.
+    protected override bool HasShortHistory => !schedule.IsDeclared;
+
+    protected override bool IsParallel => schedule.Rule.Overlap == Overlap.Allow;
+
+    /// <summary>Checks the sizes of a rule, and returns a copy without unknown fields.</summary>
+    /// <exception cref="SwarmException">The rule is not valid.</exception>
+    public static ScheduleRule Validate(ScheduleRule? rule)
+    {
+        ClaimErrors.Require(
+            rule is { MaxMissed: <= ClaimLimits.MaxMissedTimes }
+                && ClaimIds.IsValidKey(rule.Expression)
+                && ClaimIds.IsValidKey(rule.TimeZone)
+                && Enum.IsDefined(rule.Missed)
+                && Enum.IsDefined(rule.Overlap),
+            "the schedule is not valid"
+        );
+        return new ScheduleRule
+        {
+            Expression = rule.Expression,
+            TimeZone = rule.TimeZone,
+            Missed = rule.Missed,
+            MaxMissed = rule.MaxMissed,
+            Overlap = rule.Overlap,
+        };
+    }
+
+    /// <summary>Returns a schedule with a rule and a job. It keeps the pause, and as much of the history as still applies.</summary>
+    public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, string work, JobSpec job, long nowMs)
+    {
+        JobSchedule changed = stored?.Clone() ?? new JobSchedule { Id = id, Status = new() };
+        if (stored?.Rule.Expression != rule.Expression || stored.Rule.TimeZone != rule.TimeZone)
+        {
+            changed.ChangedMs = nowMs;
+            changed.Status.Rule = "";
+        }
+
+        if (stored?.Work != work)
+        {
+            // The jobs of these entries are in another queue.
+            changed.Status.History.Clear();
+        }
+
+        changed.Rule = rule;
+        changed.Work = work;
+        changed.Job = job;
+        return changed;
+    }
+
+    /// <summary>Creates a job of a schedule. Call it after the next time has been planned.</summary>
+    public static Claim CreateJob(JobSchedule schedule, string key, DateTimeOffset? planned)
+    {
+        Claim claim = JobClaims.Create(schedule.Work, key, schedule.Job);
+        claim.Job.Group = schedule.Rule.Overlap == Overlap.Allow ? "" : "schedule/" + schedule.Id;
+        claim.Job.Planned = new()
+        {
+            ScheduleId = schedule.Id,
+            TimeMs = planned?.ToUnixTimeMilliseconds() ?? 0,
+            RetryUntilMs = schedule.Status.Next.ToTime()?.ToUnixTimeMilliseconds() ?? 0,
+        };
+        return claim;
+    }
+
+    protected override bool TryReadRule(
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? problem
+    )
+    {
+        if (!CronRule.TryParse(schedule.Rule.Expression, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
+        {
+            return false;
+        }
+
+        CronOverlap overlap = schedule.Rule.Overlap switch
+        {
+            _ when schedule.Rule.Missed == Missed.RunAll => CronOverlap.Wait,
+            Overlap.Wait => CronOverlap.Wait,
+            Overlap.Replace => CronOverlap.Replace,
+            _ => CronOverlap.Skip,
+        };
+        rule = rule.With(overlap, schedule.Rule.Missed == Missed.Skip ? rule.Deadline : NoDeadline);
+        return true;
+    }
+
+    protected override bool HasEnded(PlannedRun run, out string? failure)
+    {
+        Claim? job = FindJob(run);
+        failure = job?.State switch
+        {
+            null => "the job was deleted",
+            State.Cancelled => "the job was cancelled",
+            State.Failed => schedule.IsDeclared ? job.Error : job.Error[..Math.Min(job.Error.Length, MaxShortReason)],
+            _ => null,
+        };
+        return job is not { State: State.Waiting or State.Running };
+    }
+
+    /// <summary>Decides the next step.</summary>
+    /// <returns>Whether the plan must be stored.</returns>
+    public bool PlanNext(DateTimeOffset now)
+    {
+        bool hasChanged = false;
+
+        // An operator has repeated a failed run, so its alert must end.
+        foreach (PlannedRun run in schedule.Status.History)
+        {
+            if (run.Outcome == Outcome.Failed && FindJob(run) is { State: State.Succeeded })
+            {
+                run.Outcome = Outcome.Ran;
+                run.Reason = "";
+                hasChanged = true;
+            }
+        }
+
+        Plan(schedule.Status, now);
+        return hasChanged || HasChanged;
+    }
+
+    /// <summary>Stores a plan, and adds its job.</summary>
+    public void Store(ClaimTransaction claims)
+    {
+        // Otherwise a handler that always fails would fill its queue.
+        IEnumerable<PlannedRun> forgotten = schedule.Status.History.ExceptBy(Status.History.Select(GetKey), GetKey);
+        foreach (PlannedRun run in forgotten.Where(static run => run.Outcome == Outcome.Failed))
+        {
+            if (FindJob(run, claims.Store) is { State: State.Failed } failed)
+            {
+                claims.Delete(failed);
+            }
+        }
+
+        JobSchedule changed = schedule.WithStatus(Status);
+        if (Starting is { } starting)
+        {
+            CancelReplaced(claims);
+            changed.Runs = starting.Run;
+            AddJob(claims, changed, starting);
+        }
+
+        claims.Write(changed);
+    }
+
+    private void CancelReplaced(ClaimTransaction claims)
+    {
+        foreach (PlannedRun run in schedule.Status.History.Where(run => run.Outcome == Outcome.Running && !IsParallel))
+        {
+            if (FindJob(run, claims.Store) is { } job)
+            {
+                claims.Cancel(job);
+            }
+        }
+    }
+
+    private void AddJob(ClaimTransaction claims, JobSchedule changed, PlannedRun run)
+    {
+        if (FindJob(run, claims.Store) is not null)
+        {
+            return;
+        }
+
+        Claim claim = CreateJob(changed, GetKey(run), run.Times.First.ToDateTimeOffset());
+
+        // The schedule must see how its job has ended.
+        claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, 1);
+        if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
+        {
+            // Further missed times wait. They must not take the retries of this one.
+            claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds()
+                ?? 0;
+        }
+
+        claims.Enqueue(claim);
+    }
+
+    private string GetKey(PlannedRun run)
+    {
+        DateTime time = run.Times.First.ToDateTime();
+        string text = time.ToString(time.Second == 0 ? "yyyy-MM-dd'T'HH:mm'Z'" : "yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        return schedule.IsDeclared ? text : $"{schedule.Id}@{text}";
+    }
+
+    private Claim? FindJob(PlannedRun run, IStoreReader? state = null) =>
+        ClaimRecords.FindClaim(state ?? head, ClaimIds.Of(work.Id, GetKey(run)));
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+
+namespace Swarm.Jobs;
+
+/// <summary>Finds work that is almost full, or cannot continue. Pure.</summary>
+internal static class WorkProblems
+{
+    private const double WarningShare = 0.8;
+
+    /// <summary>Gets the problems, in the order of the ids of the work.</summary>
+    public static IEnumerable<WorkProblem> Find(IStoreReader state, IEnumerable<ManagerMember> managers)
+    {
+        MemoryBudget space = ClaimRecords.GetSpace(state, managers);
+        ClaimCounters counters = ClaimRecords.GetCounters(state);
+        foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
+        {
+            ClaimRules rules = ClaimRules.Of(work.Work);
+            long maxBytes = space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(counters, rules));
+            bool hasLimits = rules.IsJob || (rules.IsKeySet && work.Bytes > 0);
+
+            // A limit of a few jobs is meant to be reached by those that run.
+            bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningShare * GetMaxCount(work);
+            if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
+            {
+                bool isFull = CountOpen(work) >= GetMaxCount(work) || work.Bytes >= maxBytes;
+                bool isByCount = isCrowded && (double)CountOpen(work) / GetMaxCount(work) >= (double)work.Bytes / maxBytes;
+                string message = $"is {(isFull ? "full" : "almost full")}: {DescribeUse(state, space, work, counters, isByCount)}";
+                yield return Create(work, WorkProblem.Types.Kind.Full, message);
+            }
+
+            if (work.QuarantinedKeys.Count > 0)
+            {
+                yield return Create(work, WorkProblem.Types.Kind.Quarantined, DescribeQuarantine(work, rules));
+            }
+
+            if (work.StuckReason != WaitReason.None)
+            {
+                string waiter = rules.IsJob ? "a job" : "it";
+                string problem =
+                    work.StuckReason == WaitReason.Group
+                        ? "has a job that has failed again and again for minutes, and holds up the other jobs of its group"
+                        : $"cannot continue: {waiter} has waited for minutes for {WaitReasons.Describe(work.StuckReason)}";
+                yield return Create(work, WorkProblem.Types.Kind.Stuck, $"{problem}. See 'swarmctl work ps {work.Work}'");
+            }
+        }
+    }
+
+    internal static long CountOpen(WorkStatus work) => (long)work.Waiting + work.Running + work.Failed;
+
+    internal static long GetMaxCount(WorkStatus work) =>
+        work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.DefaultMaxClaims;
+
+    /// <summary>Says what uses the space of a work, and what to do.</summary>
+    internal static string DescribeUse(IStoreReader state, MemoryBudget space, WorkStatus work, ClaimCounters counters, bool isByCount)
+    {
+        ClaimRules rules = ClaimRules.Of(work.Work);
+        string counts = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{work.Waiting} waiting, {work.Running} running and {work.Failed} failed"
+        );
+        string advice = GetAdvice(work, rules, isByCount);
+        if (isByCount)
+        {
+            return $"{counts}. The limit is {GetMaxCount(work)}. {advice}";
+        }
+
+        long used = ClaimRecords.GetUsed(counters, rules);
+        string text =
+            $"{(work.Schedules > 1 ? $"{work.Schedules} schedules, " : "")}{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
+            + $"of {ClaimSpace.Format(space.GetLimit(rules.Kind, work.Bytes, used))}";
+        WorkStatus? other = ClaimRecords
+            .GetAllWork(state)
+            .Where(other => other.Work != work.Work && ClaimRules.Of(other.Work) == rules)
+            .MaxBy(static other => other.Bytes);
+        if (other?.Bytes > space.GetPool(rules.Kind) / 10)
+        {
+            text += $", and {ClaimIds.Describe(other.Work)} uses {ClaimSpace.Format(other.Bytes)}";
+        }
+
+        return space is { IsLimitedByMemory: true, Memory: { } memory }
+            ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
+            : $"{text}. {advice}";
+    }
+
+    private static string DescribeQuarantine(WorkStatus work, ClaimRules rules)
+    {
+        string advice = $"Deploy a fix, or run 'swarmctl work retry {work.Work}";
+        if (rules.IsSingleton)
+        {
+            return $"is quarantined, because it keeps crashing its host. {advice}'";
+        }
+
+        string keys = string.Join(", ", work.QuarantinedKeys.Select(static key => $"'{key}'"));
+        string more = work.Failed > work.QuarantinedKeys.Count ? $" and {work.Failed - work.QuarantinedKeys.Count} more" : "";
+        return $"has quarantined keys, which keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}'";
+    }
+
+    private static string GetAdvice(WorkStatus work, ClaimRules rules, bool isByCount)
+    {
+        if (!rules.IsJob)
+        {
+            return "Remove keys, or store less data";
+        }
+
+        if (!isByCount && work.Retained > CountOpen(work))
+        {
+            return "Shorten JobQueueOptions.Retention, store smaller results, or enqueue more slowly";
+        }
+
+        return work.Failed > work.Waiting
+            ? $"Retry the failed jobs, or delete them with 'swarmctl work delete {work.Work} --failed'"
+            : "Enqueue more slowly, or run more jobs at the same time";
+    }
+
+    private static WorkProblem Create(WorkStatus work, WorkProblem.Types.Kind kind, string message) =>
+        new()
+        {
+            Work = work.Work,
+            Kind = kind,
+            Message = $"{ClaimIds.Describe(work.Work)} {message}",
+        };
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
+namespace Swarm.Jobs;
+
+/// <summary>An optional service that outboxes notify of saved jobs. Implementations must be thread-safe.</summary>
+[Experimental("SWARM001")]
+public interface IJobOutboxObserver
+{
+    /// <summary>Called after a job is written to the database. The transaction may still roll back.</summary>
+    /// <param name="payload">The payload from <see cref="JobPipeline.CreateOutboxClient"/>.</param>
+    void OnSaved(ReadOnlyMemory<byte> payload);
+}

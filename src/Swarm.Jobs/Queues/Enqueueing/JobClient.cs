@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>Runs the middleware for a job, checks its options, and sends its command to a sink.</summary>
+/// <param name="catalog">The queues.</param>
+/// <param name="services">The scope of the caller, from which the middleware gets its services.</param>
+/// <param name="sink">Receives the commands.</param>
+internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, JobSink sink) : IJobClient
+{
+    /// <summary>Long enough for a caller to read the result.</summary>
+    public static readonly TimeSpan ShortRetention = TimeSpan.FromMinutes(1);
+
+    private static readonly EnqueueOptions DefaultOptions = new();
+
+    public JobCatalog Catalog => catalog;
+
+    public JobSink Sink => sink;
+
+    public Task<EnqueueResult> EnqueueAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(job, options, change: null, cancellationToken);
+
+    public async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<TJob>(
+        IEnumerable<TJob> jobs,
+        Func<TJob, EnqueueOptions?>? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+        await sink.WaitForStartAsync(cancellationToken);
+        var results = new List<EnqueueResult>();
+        var calls = new Queue<Task<EnqueueResult>>();
+
+        // Keep one batch in flight and the next one ready. An outbox writes to a database connection, which allows one call at a time.
+        int maxPending = sink.StoresLater ? 1 : 2 * ClaimLimits.MaxBatch;
+        try
+        {
+            foreach (TJob job in jobs)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                calls.Enqueue(await BeginAsync(job, options?.Invoke(job), cancellationToken));
+                while (calls.TryPeek(out Task<EnqueueResult>? first) && (first.IsCompleted || calls.Count >= maxPending))
+                {
+                    results.Add(await calls.Dequeue());
+                }
+            }
+
+            while (calls.Count > 0)
+            {
+                results.Add(await calls.Dequeue());
+            }
+
+            return results;
+        }
+        finally
+        {
+            // The middleware of these calls uses the scope of the caller.
+            foreach (Task call in calls)
+            {
+                await call.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    /// <summary>Enqueues a job, and lets the caller change the command just before it is sent.</summary>
+    public async Task<EnqueueResult> EnqueueAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options,
+        Action<ClaimCommand>? change,
+        CancellationToken cancellationToken
+    )
+    {
+        TypedQueueWork<TJob> queue = catalog.GetQueue<TJob>();
+        ArgumentNullException.ThrowIfNull(job);
+        return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
+
+        async Task<EnqueueResult> SendAsync(EnqueueOptions final)
+        {
+            ClaimCommand command = CreateCommand(queue, queue.Serialize(job), final);
+            change?.Invoke(command);
+            ClaimResult result = await sink.SendAsync(command, cancellationToken);
+            JobState? existing = result.HasExistingState ? (JobState)result.ExistingState : null;
+            EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
+            return new EnqueueResult
+            {
+                Id = command.Key,
+                Queue = queue.Name,
+                Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
+                ExistingState = existing,
+                IsDeletedOnSuccess = final.Id is null && !sink.StoresLater,
+            };
+        }
+    }
+
+    /// <summary>Runs the middleware around a call that stores a job.</summary>
+    public Task<EnqueueResult> RunMiddlewareAsync(
+        object job,
+        QueueWork queue,
+        EnqueueOptions options,
+        Func<EnqueueOptions, Task<EnqueueResult>> send,
+        CancellationToken cancellationToken
+    )
+    {
+        return catalog.HasMiddleware ? RunAsync() : send(options);
+
+        async Task<EnqueueResult> RunAsync()
+        {
+            // A singleton has no scope, but the middleware can need scoped services.
+            await using AsyncServiceScope? own = services == catalog.Root ? services.CreateAsyncScope() : null;
+            JobMiddleware[] all = [.. (own?.ServiceProvider ?? services).GetServices<JobMiddleware>()];
+            var context = new EnqueueContext(job, queue.Name, options);
+            return await CallAsync(0);
+
+            async Task<EnqueueResult> CallAsync(int index)
+            {
+                if (index == all.Length)
+                {
+                    return await send(GetFinalOptions(context));
+                }
+
+                Task<EnqueueResult>? call = all[index].EnqueueAsync(context, () => CallAsync(index + 1), cancellationToken);
+                return (call is null ? null : await call)
+                    ?? throw new InvalidOperationException(
+                        $"{all[index].GetType().Name}.EnqueueAsync has returned null. Return the result of next."
+                    );
+            }
+        }
+    }
+
+    /// <exception cref="ArgumentException">An option is not valid.</exception>
+    public ClaimCommand CreateCommand(QueueWork queue, ByteString data, EnqueueOptions options)
+    {
+        Validate(options);
+        string id = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id);
+        var job = new JobSpec
+        {
+            AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+            Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
+            Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
+            Priority = (int)options.Priority,
+            Arguments = data,
+            Headers = HeaderCodec.Write(options.Headers),
+            DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
+            RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
+            KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
+        };
+        return new ClaimCommand
+        {
+            Work = queue.Offer.Work,
+            Key = id,
+            Enqueue = new()
+            {
+                Job = job,
+                Limit = (uint)queue.Options.MaxJobs,
+                IfExists = (ClaimCommand.Types.IfExists)options.IfExists,
+                HasPredecessorExisted = options.After?.SucceededIfMissing == true,
+                After = GetClaimId(options.After),
+                Batch = GetClaimId(options.Batch),
+            },
+        };
+    }
+
+    private static string GetClaimId(JobReference? job) =>
+        job is null ? "" : ClaimIds.Of(ClaimIds.OfWork(WorkKind.Queue, job.Queue), job.Id);
+
+    private static EnqueueOptions GetFinalOptions(EnqueueContext context)
+    {
+        var headers = new Dictionary<string, string>(context.Headers);
+        foreach ((string name, string value) in context.Options.Headers ?? new Dictionary<string, string>())
+        {
+            headers[name] = value;
+        }
+
+        return context.Options with
+        {
+            Headers = headers,
+        };
+    }
+
+    private static void Validate(EnqueueOptions options)
+    {
+        string? problem = options switch
+        {
+            _ when options.Delay > ClaimLimits.MaxDelay => "Delay can be at most 366 days. Use RunAt for a later time",
+            _ when options.RunAt > ClaimLimits.MaxRunAt => "RunAt must be before the year 2200",
+            { RunAt: not null, Delay.Ticks: > 0 } => "Set Delay or RunAt, and not both",
+            { Id: null, IfExists: not ExistingJob.Keep } => "IfExists needs an Id. Set one",
+            { IfExists: >= ExistingJob.KeepWhileWaiting } and not { After: null, Batch: null } =>
+                "A job with After or Batch cannot replace one that has not ended. Use another value of IfExists",
+            _ when !Enum.IsDefined(options.IfExists) || !Enum.IsDefined(options.Priority) => "Use a defined value of IfExists and Priority",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw new ArgumentOutOfRangeException(nameof(options), $"{problem}.");
+        }
+    }
+
+    // Returns when the command is on its way. So asynchronous middleware does not change the order of the jobs.
+    private async ValueTask<Task<EnqueueResult>> BeginAsync<TJob>(TJob job, EnqueueOptions? options, CancellationToken cancellationToken)
+    {
+        if (!catalog.HasMiddleware)
+        {
+            return EnqueueAsync(job, options, cancellationToken);
+        }
+
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var client = new JobClient(catalog, services, new ObservedSink(sink, begun));
+        Task<EnqueueResult> call = CallAsync();
+        await begun.Task;
+        return call;
+
+        async Task<EnqueueResult> CallAsync()
+        {
+            try
+            {
+                return await client.EnqueueAsync(job, options, cancellationToken);
+            }
+            finally
+            {
+                begun.TrySetResult();
+            }
+        }
+    }
+
+    private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
+    {
+        internal override bool StoresLater => inner.StoresLater;
+
+        public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+        {
+            Task<ClaimResult> call = inner.SendAsync(command, cancellationToken);
+            begun.TrySetResult();
+            return call;
+        }
+    }
+}

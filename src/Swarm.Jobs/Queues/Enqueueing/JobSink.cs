@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>The destination of an application's job commands. Register a singleton to replace the cluster with a test double.</summary>
+/// <remarks>Implementations must be thread-safe. <see cref="JobPipeline"/> runs the jobs that a sink has collected.</remarks>
+[Experimental("SWARM001")]
+public abstract class JobSink
+{
+    /// <summary>Gets whether a job may never reach the cluster, although this sink has received it.</summary>
+    internal virtual bool StoresLater => false;
+
+    /// <summary>Gets the runner, for calls that wait or list.</summary>
+    /// <exception cref="InvalidOperationException">This program has no node.</exception>
+    internal virtual ClaimRunner Runner =>
+        throw new InvalidOperationException("To wait for jobs, to list them, or to read schedules, a program needs a running node.");
+
+    /// <summary>Waits until commands are received in the order of their calls.</summary>
+    internal virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Executes a command, such as an enqueue or a schedule change. Throw to reject it: the caller gets the exception.</summary>
+    public abstract Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken);
+}
+
+/// <summary>Sends the commands to the leader.</summary>
+internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
+{
+    internal override ClaimRunner Runner => runner;
+
+    internal override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
+
+    public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+    {
+        if (command.Enqueue?.Job is null)
+        {
+            return await runner.SendAsync(command, cancellationToken);
+        }
+
+        using JobTelemetry operation = JobTelemetry.StartSend(command, runner);
+        try
+        {
+            return await runner.SendAsync(command, cancellationToken);
+        }
+        catch (Exception e)
+        {
+            operation.Fail(e);
+            throw;
+        }
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>The queue to which the leader adds a job for each failed job of another queue.</summary>
+internal sealed class FailureQueueWork<TJob, THandler>(
+    WorkOffer offer,
+    JobQueueOptions options,
+    IServiceProvider services,
+    JsonTypeInfo<TJob> json
+) : QueueWork(offer, options, services)
+    where THandler : class, IJobHandler<FailedJob<TJob>>
+{
+    public override object Read(JobRecord job)
+    {
+        Claim.Types.Failure failure = job.Failure ?? new();
+        return new FailedJob<TJob>
+        {
+            Job = TypedQueueWork<TJob>.Deserialize(job.Arguments, json),
+            Id = failure.Key,
+            Error = JobInfo.CreateError(failure.Error, failure.ErrorType),
+        };
+    }
+
+    protected override Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop) =>
+        scope.GetRequiredService<THandler>().HandleAsync((FailedJob<TJob>)job, attempt, stop);
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Jobs;
+
+/// <summary>Gives outboxes and test doubles access to an application's job serialization, middleware and handlers. Thread-safe.</summary>
+/// <remarks>Resolve it from the caller's scope, which supplies the services for enqueue middleware.</remarks>
+[Experimental("SWARM001")]
+public sealed class JobPipeline
+{
+    private readonly IServiceProvider _scope;
+    private readonly JobSink _sink;
+
+    internal JobPipeline(IServiceProvider scope)
+    {
+        _scope = scope;
+        _sink = scope.GetRequiredService<JobSink>();
+    }
+
+    private JobCatalog Catalog => _scope.GetRequiredService<JobCatalog>();
+
+    /// <summary>Creates a client that runs the enqueue middleware, and then hands each job to your outbox instead of the cluster.</summary>
+    /// <param name="store">
+    /// Stores a job, given its queue name and an opaque payload for <see cref="RelayAsync"/>. <see cref="IJobClient.EnqueueManyAsync"/>
+    /// calls it for one job at a time.
+    /// </param>
+    /// <returns>A client that always reports <see cref="EnqueueOutcome.Added"/>, and rejects jobs that belong to a batch.</returns>
+    public IJobClient CreateOutboxClient(Func<string, byte[], CancellationToken, Task> store)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        return CreateClient(new OutboxSink(store));
+    }
+
+    /// <summary>Waits for the node to start. From then on, overlapping <see cref="RelayAsync"/> calls enqueue in call order.</summary>
+    public Task WaitForStartAsync(CancellationToken cancellationToken = default) => _sink.WaitForStartAsync(cancellationToken);
+
+    /// <summary>Enqueues a job from an outbox. Idempotent for at least 5 minutes after the job completes.</summary>
+    /// <param name="payload">A payload from <see cref="CreateOutboxClient"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The job may still be enqueued.</param>
+    /// <returns>Completes when a quorum has stored the job. You can then delete it from the outbox.</returns>
+    /// <exception cref="SwarmException">
+    /// InvalidArgument: the payload is corrupt. For the other codes, see <see cref="IJobClient.EnqueueAsync"/>.
+    /// </exception>
+    public Task RelayAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
+    {
+        return ParsePayload(payload.Span) is { Enqueue.Job: not null } command
+            ? _sink.SendAsync(command, cancellationToken)
+            : Task.FromException(new SwarmException(SwarmErrorCode.InvalidArgument, "the outbox payload is corrupt or is not a job"));
+    }
+
+    /// <summary>Creates a client that runs the enqueue middleware, and then sends each job to <paramref name="sink"/>.</summary>
+    public IJobClient CreateClient(JobSink sink)
+    {
+        ArgumentNullException.ThrowIfNull(sink);
+        return new JobClient(Catalog, _scope, sink);
+    }
+
+    /// <summary>Deserializes a job's arguments as its handler would receive them.</summary>
+    /// <exception cref="ArgumentException">The job's queue is not registered.</exception>
+    public object ReadArguments(Claim job) => GetQueue(job).Read(job.Job);
+
+    /// <summary>Runs a job's middleware and handler once, in a new scope and without a cluster. Their exceptions propagate.</summary>
+    /// <returns>The attempt, with its result.</returns>
+    /// <exception cref="ArgumentException">The job's queue is not registered.</exception>
+    public async Task<JobAttempt> RunAsync(Claim job, CancellationToken cancellationToken = default)
+    {
+        QueueWork queue = GetQueue(job);
+        HostedAttempt attempt = HostedAttempt.Of(job, holder: null);
+        await queue.InvokeAsync(job, attempt, cancellationToken);
+        return attempt;
+    }
+
+    /// <summary>Creates the waiting job that the leader would store for a command's work id, key and spec.</summary>
+    public static Claim CreateJob(string work, string id, JobSpec spec)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        return JobClaims.Create(work, id, spec);
+    }
+
+    /// <summary>Creates a job for a schedule that was registered with <c>AddSchedule</c>.</summary>
+    /// <returns>The job, or null if no schedule has this name.</returns>
+    public Claim? CreateScheduledJob(string name) =>
+        Catalog.FindQueue(name) is { Offer.Schedule: not null } queue ? new Claim { Work = queue.Offer.Work, Job = new() } : null;
+
+    private static ClaimCommand? ParsePayload(ReadOnlySpan<byte> payload)
+    {
+        try
+        {
+            return ClaimCommand.Parser.ParseFrom(payload);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private QueueWork GetQueue(Claim job)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        return job.Job is not null && Catalog.FindQueue(ClaimIds.GetName(job.Work)) is { } queue
+            ? queue
+            : throw new ArgumentException($"'{ClaimIds.Of(job)}' is not a job in a registered queue. Call AddJobQueue first.", nameof(job));
+    }
+
+    private sealed class OutboxSink(Func<string, byte[], CancellationToken, Task> store) : JobSink
+    {
+        // A relay can crash between enqueuing a job and deleting its row. The cluster must still know the id when the next relay retries.
+        private const long MinKeepMs = 5 * TimeSpan.MillisecondsPerMinute;
+
+        internal override bool StoresLater => true;
+
+        public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+        {
+            if (command.Enqueue.Batch.Length > 0)
+            {
+                throw new InvalidOperationException(
+                    "The batch could complete while this job waits in the outbox. "
+                        + "Put one job into the outbox, and let its handler enqueue the batch."
+                );
+            }
+
+            command.Enqueue.Job.KeepMs = Math.Max(command.Enqueue.Job.KeepMs, MinKeepMs);
+            command.Enqueue.Job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+            await store(ClaimIds.GetName(command.Work), command.ToByteArray(), cancellationToken);
+            return new ClaimResult();
+        }
+    }
+}

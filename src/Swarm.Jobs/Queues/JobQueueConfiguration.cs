@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
+using Swarm.Core;
+using static Swarm.Hosting.ConfigurationReader;
+
+namespace Swarm.Jobs;
+
+/// <summary>The keys of <see cref="JobQueueOptions"/> in a configuration.</summary>
+internal static class JobQueueConfiguration
+{
+    private static readonly Dictionary<string, Action<JobQueueOptions, IConfigurationSection>> Setters = new()
+    {
+        ["Concurrency"] = static (options, key) => options.Concurrency = ReadInt32(key),
+        ["FailedRetention"] = static (options, key) => options.FailedRetention = IsEmpty(key) ? null : ReadDuration(key),
+        ["KeepsArgumentsInHistory"] = static (options, key) => options.KeepsArgumentsInHistory = ReadBoolean(key),
+        ["MaxJobs"] = static (options, key) => options.MaxJobs = ReadInt32(key),
+        ["Retention"] = static (options, key) => options.Retention = ReadDuration(key),
+        ["ShutdownGrace"] = static (options, key) => options.ShutdownGrace = ReadDuration(key),
+        ["Timeout"] = static (options, key) => options.Timeout = IsEmpty(key) ? null : ReadDuration(key),
+        ["UsesOwnThreads"] = static (options, key) => options.UsesOwnThreads = ReadBoolean(key),
+        ["Limits:PerPartition"] = static (options, key) => options.Limits.PerPartition = IsEmpty(key) ? null : ReadInt32(key),
+        ["Limits:Rate"] = static (options, key) => options.Limits.Rate = ReadRate(key),
+        ["Limits:RatePerPartition"] = static (options, key) => options.Limits.RatePerPartition = ReadRate(key),
+        ["Limits:Total"] = static (options, key) => options.Limits.Total = IsEmpty(key) ? null : ReadInt32(key),
+        ["Retry:Delay"] = static (options, key) => options.Retry.Delay = ReadDuration(key),
+        ["Retry:Delays"] = static (options, key) => options.Retry.Delays = ReadDurations(key),
+        ["Retry:MaxDelay"] = static (options, key) => options.Retry.MaxDelay = ReadDuration(key),
+        ["Retry:MaxRetries"] = static (options, key) => options.Retry.MaxRetries = ReadInt32(key),
+        ["Retry:UseJitter"] = static (options, key) => options.Retry.UseJitter = ReadBoolean(key),
+    };
+
+    public static void Read(IConfiguration configuration, JobQueueOptions options) => Bind(configuration, options, Setters);
+
+    private static bool IsEmpty(IConfigurationSection key) => ReadString(key).Length == 0;
+
+    private static JobRate? ReadRate(IConfigurationSection key)
+    {
+        if (IsEmpty(key))
+        {
+            return null;
+        }
+
+        return
+            ReadString(key).Split('/') is [var number, var time]
+            && int.TryParse(number, CultureInfo.InvariantCulture, out int count)
+            && count > 0
+            && GoDuration.TryParse(time, out TimeSpan period)
+            ? new JobRate(count, period)
+            : throw Invalid(key, "must be a rate such as 5/1s or 100/1m");
+    }
+}

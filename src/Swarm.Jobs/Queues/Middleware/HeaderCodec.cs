@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.ObjectModel;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>Converts the headers of a job. The leader stores them as bytes, so a job without headers costs nothing.</summary>
+internal static class HeaderCodec
+{
+    /// <exception cref="ArgumentException">A value is null, or the headers are too large.</exception>
+    public static ByteString Write(IReadOnlyDictionary<string, string>? headers)
+    {
+        if (headers is null or { Count: 0 })
+        {
+            return ByteString.Empty;
+        }
+
+        // Equal headers must give equal bytes, so that a schedule that is set again does not change.
+        var message = new JobHeaders();
+        foreach ((string name, string? value) in headers.OrderBy(static header => header.Key, StringComparer.Ordinal))
+        {
+            message.Values[name] = value ?? throw new ArgumentException($"The header '{name}' is null. Leave it out.", nameof(headers));
+        }
+
+        ByteString bytes = message.ToByteString();
+        return bytes.Length <= ClaimLimits.MaxHeaderBytes
+            ? bytes
+            : throw new ArgumentException(
+                $"The headers have {bytes.Length} bytes, but the limit is {ClaimLimits.MaxHeaderBytes}. Put larger data into the job.",
+                nameof(headers)
+            );
+    }
+
+    public static IReadOnlyDictionary<string, string> Read(ByteString bytes) =>
+        bytes.IsEmpty ? ReadOnlyDictionary<string, string>.Empty : JobHeaders.Parser.ParseFrom(bytes).Values;
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Jobs;
+
+/// <summary>The span and the metrics of one enqueue or one attempt, as in OpenTelemetry's conventions for messaging. Not thread-safe.</summary>
+internal sealed class JobTelemetry : IDisposable
+{
+    private const string Send = "send";
+    private const string Process = "process";
+    private const string Listener = "a listener of metrics or activities";
+
+    private static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
+    private static readonly Meter Meter = new(SwarmTelemetry.Jobs);
+    private static readonly InstrumentAdvice<double> Durations = new()
+    {
+        HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
+    };
+
+    private static readonly Counter<long> Sent = Meter.CreateCounter<long>(
+        "messaging.client.sent.messages",
+        "{message}",
+        "Jobs that this host has tried to enqueue"
+    );
+    private static readonly Counter<long> Consumed = Meter.CreateCounter<long>(
+        "messaging.client.consumed.messages",
+        "{message}",
+        "Attempts of jobs that have ended on this host"
+    );
+    private static readonly Histogram<double> SendDuration = Meter.CreateHistogram(
+        "messaging.client.operation.duration",
+        "s",
+        "Time until a job is stored",
+        advice: Durations
+    );
+    private static readonly Histogram<double> ProcessDuration = Meter.CreateHistogram(
+        "messaging.process.duration",
+        "s",
+        "Time of an attempt of a job",
+        advice: Durations
+    );
+
+    private readonly string _operation;
+    private readonly string _job;
+    private readonly TimeProvider _time;
+    private readonly long _started;
+    private readonly ILogger _logger;
+    private readonly Activity? _activity;
+    private string? _errorType;
+
+    private JobTelemetry(string operation, string work, string jobId, string traceParent, ClaimRunner runner)
+    {
+        _logger = runner.Logger;
+        _operation = operation;
+        _job = ClaimIds.GetName(work);
+        _time = runner.ApplicationTime;
+        _started = _time.GetTimestamp();
+        if (!Activities.HasListeners())
+        {
+            return;
+        }
+
+        _ = ActivityContext.TryParse(traceParent, traceState: null, isRemote: true, out ActivityContext parent);
+        try
+        {
+            _activity = Activities.StartActivity(
+                operation,
+                operation == Send ? ActivityKind.Producer : ActivityKind.Consumer,
+                parent,
+                GetTags()
+            );
+        }
+        catch (Exception e)
+        {
+            ClaimLog.CallbackFailed(_logger, Listener, e);
+        }
+        _activity?.DisplayName = $"{operation} {_job}";
+        _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", jobId);
+    }
+
+    /// <summary>Gets the id of the trace. Null if nobody listens.</summary>
+    public string? TraceId => _activity?.TraceId.ToHexString();
+
+    /// <summary>Starts an enqueue, and writes its trace context to the job.</summary>
+    public static JobTelemetry StartSend(ClaimCommand command, ClaimRunner runner)
+    {
+        JobSpec job = command.Enqueue.Job;
+        var send = new JobTelemetry(Send, command.Work, command.Key, job.TraceParent, runner);
+
+        // A job from an outbox already has the context of its caller.
+        job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : job.TraceParent;
+        return send;
+    }
+
+    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) =>
+        new(Process, claim.Work, claim.Key, claim.Job.TraceParent, runner);
+
+    public void Fail(Exception error)
+    {
+        _errorType = error.GetType().FullName;
+        _activity?.SetStatus(ActivityStatusCode.Error, ReadMessage(error)).SetTag("error.type", _errorType);
+    }
+
+    public void Dispose()
+    {
+        TagList tags = GetTags();
+        Counter<long> count = _operation == Send ? Sent : Consumed;
+        Histogram<double> duration = _operation == Send ? SendDuration : ProcessDuration;
+        try
+        {
+            using (_activity)
+            {
+                count.Add(1, tags);
+                duration.Record(_time.GetElapsedTime(_started).TotalSeconds, tags);
+            }
+        }
+        catch (Exception e)
+        {
+            // The job is stored, or its handler has ended. A listener must not change this result.
+            ClaimLog.CallbackFailed(_logger, Listener, e);
+        }
+    }
+
+    // The message is code of the application. A job must end in the same way with and without a listener.
+    private static string? ReadMessage(Exception error)
+    {
+        try
+        {
+            return error.Message;
+        }
+        catch (Exception)
+        {
+            return null;
+        }
+    }
+
+    private TagList GetTags()
+    {
+        var tags = new TagList
+        {
+            { "messaging.system", "swarm" },
+            { "messaging.operation.name", _operation },
+            { "messaging.destination.name", _job },
+        };
+        if (_errorType is not null)
+        {
+            tags.Add("error.type", _errorType);
+        }
+
+        return tags;
+    }
+}

@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Jobs;
+
+/// <summary>Runs the attempts of the jobs of one queue, and decides about their retries.</summary>
+internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, IServiceProvider services) : ClaimWork(offer)
+{
+    // The timeouts of the handler's own calls fire right after a pause.
+    private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
+
+    // A handler calls its API soon after its start, but the first call of a process is slow.
+    private static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(1);
+
+    private readonly IServiceScopeFactory _scopes = services.GetRequiredService<IServiceScopeFactory>();
+    private readonly bool _hasMiddleware = services.GetService<JobCatalog.MiddlewareMarker>() is not null;
+    private readonly ExceptionText _exceptions = services.GetService<ExceptionText>() ?? ExceptionText.Default;
+    private readonly ILogger? _scopeLogger = services.GetService<ILogger<JobAttempt>>();
+
+    public string Name { get; } = ClaimIds.GetName(offer.Work);
+
+    /// <summary>Gets the type with which callers select the queue. Null for the queue of a schedule or of failures.</summary>
+    public Type? Type { get; init; }
+
+    public JobQueueOptions Options => options;
+
+    public override bool IsOffered => options.Concurrency > 0;
+
+    public override TimeSpan ShutdownGrace => options.ShutdownGrace;
+
+    public static WorkOffer CreateOffer(string id, JobQueueOptions options) =>
+        new()
+        {
+            Work = id,
+            Concurrency = (uint)options.Concurrency,
+            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
+            Limits = options.Limits.ToMessage(),
+        };
+
+    public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)
+    {
+        long started = runner.Mailbox.Time.GetTimestamp();
+        using AttemptTimer? timer = options.Timeout is { } timeout ? new AttemptTimer(run, runner, timeout) : null;
+        try
+        {
+            HostedAttempt attempt = HostedAttempt.Of(run.Claim, (run, runner));
+            await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
+            return CreateSuccess(run, attempt.ResultText);
+        }
+        catch (Exception e) when (Unwrap(e) is JobDeferredException deferred)
+        {
+            return run.CreateRelease((long)Math.Ceiling(deferred.Delay.TotalMilliseconds));
+        }
+        catch (Exception e) when (Unwrap(e) is PermanentJobException permanent)
+        {
+            return await runner.ReportFailureAsync(run, () => Fail(run, permanent, runner.Logger, canRetry: false));
+        }
+        catch (Exception e) when (e is not ClaimLostException && run.Stop == StopReason.TimedOut)
+        {
+            var error = new TimeoutException(
+                $"the attempt has exceeded its timeout of {GoDuration.Format(options.Timeout.GetValueOrDefault())}",
+                e
+            );
+            return await runner.ReportFailureAsync(run, () => Fail(run, error, runner.Logger, canRetry: true));
+        }
+        catch (UnreadableJobException e) when (run.Stop is null)
+        {
+            return await runner.ReportFailureAsync(run, () =>
+            {
+                ClaimLog.JobUnreadable(runner.Logger, ClaimIds.Describe(run.Claim), e.InnerException!);
+                ClaimCommand report = CreateFailure(run, e.InnerException!, runner.Logger, canRetry: true);
+                return report.WithUnreadable(report.Failed);
+            });
+        }
+        catch (Exception e) when (e is not ClaimLostException)
+        {
+            // Some libraries report a cancellation with an exception of their own. A deployment must not use up the retries.
+            if (run.Stop is not null || !run.IsHeld)
+            {
+                return run.CreateRelease();
+            }
+
+            string? circumstance = FindCircumstance(run, runner, e, started);
+            bool isStopping = runner.IsStopping;
+            return await runner.ReportFailureAsync(run, () =>
+                circumstance is null ? Fail(run, e, runner.Logger, canRetry: true) : Repeat(run, e, runner.Logger, circumstance, isStopping)
+            );
+        }
+    }
+
+    /// <summary>Reads the arguments of a job.</summary>
+    /// <exception cref="UnreadableJobException">This version cannot read them.</exception>
+    public abstract object Read(JobRecord job);
+
+    /// <summary>Calls the middleware and the handler, in a new scope.</summary>
+    public async Task InvokeAsync(Claim claim, HostedAttempt attempt, CancellationToken stop)
+    {
+        object job = Read(claim.Job);
+        using IDisposable? logScope = _scopeLogger?.BeginScope(new JobLogScope(attempt));
+        await using AsyncServiceScope scope = _scopes.CreateAsyncScope();
+        scope.ServiceProvider.GetRequiredService<CurrentJob>().Attempt = attempt;
+        JobMiddleware[] middleware = _hasMiddleware ? [.. scope.ServiceProvider.GetServices<JobMiddleware>()] : [];
+        await CallAsync(0);
+
+        Task CallAsync(int index)
+        {
+            if (index < middleware.Length)
+            {
+                return middleware[index].HandleAsync(job, attempt, () => CallAsync(index + 1), stop)
+                    ?? throw new InvalidOperationException(
+                        $"{middleware[index].GetType().Name}.HandleAsync has returned null. Return the task of next."
+                    );
+            }
+
+            // Middleware that waits would leave the thread, so only the handler gets it.
+            return options.UsesOwnThreads && attempt.Holder is var (run, runner)
+                ? runner.RunBlockingCodeAsync(run, StartAsync)
+                : StartAsync();
+        }
+
+        async Task StartAsync()
+        {
+            using ITimer? started = attempt.Holder is var (run, runner) ? ReportStartLater(run, runner) : null;
+            await CallHandlerAsync(scope.ServiceProvider, job, attempt, stop);
+        }
+    }
+
+    /// <summary>Creates and calls the handler.</summary>
+    protected abstract Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop);
+
+    // Synchronous handlers wait for their tasks with Wait and Result.
+    private static Exception Unwrap(Exception error) => error is AggregateException { InnerExceptions: [var only] } ? Unwrap(only) : error;
+
+    // The leader cannot know when a handler has begun. So the attempt counts for a rate until this report, or until its end.
+    private static ITimer? ReportStartLater(ClaimRun run, ClaimRunner runner)
+    {
+        if (run.Claim.Job.Permit is not { } permit)
+        {
+            return null;
+        }
+
+        long shortestPeriodMs = permit is { PeriodMs: > 0, PartitionPeriodMs: > 0 }
+            ? Math.Min(permit.PeriodMs, permit.PartitionPeriodMs)
+            : permit.PeriodMs + permit.PartitionPeriodMs;
+        var delay = TimeSpan.FromMilliseconds(Math.Min(shortestPeriodMs / 4.0, MaxStartTime.TotalMilliseconds));
+        return runner.ApplicationTime.CreateTimer(
+            _ => runner.Report(run.CreateReport().WithStarted(new())),
+            null,
+            delay,
+            Timeout.InfiniteTimeSpan
+        );
+    }
+
+    private static ClaimCommand CreateSuccess(ClaimRun run, string result) =>
+        run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result), Run = run.Measured });
+
+    private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
+    {
+        ClaimLog.AttemptInterrupted(logger, ClaimIds.Describe(run.Claim), circumstance, error);
+
+        // An overloaded host must not get the job back at once.
+        return run.CreateRelease(isStopping ? 0 : (long)options.Retry.Delay.TotalMilliseconds);
+    }
+
+    // Finds the event of the host that can have caused an exception of a handler.
+    private string? FindCircumstance(ClaimRun run, ClaimRunner runner, Exception error, long started)
+    {
+        if (error is ObjectDisposedException && IsHostDisposed())
+        {
+            runner.BeginStop();
+            return "after the host was disposed";
+        }
+
+        if (runner.IsStopping)
+        {
+            return "during the stop of the host";
+        }
+
+        // A long job outlives its locks and its calls, and can notice this much later. So an outage excuses the rest of the attempt.
+        bool isOfCluster = error is OperationCanceledException or SwarmException { Code: SwarmErrorCode.Unavailable };
+        if (run.KeptUntil is not null || (run.HasSeenOutage && isOfCluster))
+        {
+            return "during an outage of the cluster";
+        }
+
+        HostLoad? load = runner.Host?.RefreshLoad();
+        if (HasJustEnded(load?.LastPauseTimestamp))
+        {
+            return "after a pause of the process";
+        }
+
+        // A handler that blocks the pool itself must still be able to fail.
+        return HasJustEnded(load?.LastBlockTimestamp) && IsTimeout(error) ? "while the thread pool was blocked" : null;
+
+        bool HasJustEnded(long? timestamp) => timestamp is { } end && end > started && runner.Mailbox.Time.GetElapsedTime(end) < AfterPause;
+    }
+
+    private static bool IsTimeout(Exception? error) =>
+        error is TimeoutException or OperationCanceledException || (error is not null && IsTimeout(error.InnerException));
+
+    private bool IsHostDisposed()
+    {
+        try
+        {
+            _scopes.CreateScope().Dispose();
+            return false;
+        }
+        catch (ObjectDisposedException)
+        {
+            return true;
+        }
+    }
+
+    private async Task HandleAsync(ClaimRun run, HostedAttempt attempt, ClaimRunner runner)
+    {
+        ClaimRun.Current = run;
+        using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);
+        long started = runner.ApplicationTime.GetTimestamp();
+        try
+        {
+            await InvokeAsync(run.Claim, attempt, run.Cancellation.Token);
+        }
+        catch (Exception e) when (Unwrap(e) is not JobDeferredException)
+        {
+            operation.Fail(e);
+            throw;
+        }
+        finally
+        {
+            string traceOfCaller = run.Claim.Job.TraceParent.Split('-').ElementAtOrDefault(1) ?? "";
+            run.Measured = new JobRun
+            {
+                DurationMs = (long)runner.ApplicationTime.GetElapsedTime(started).TotalMilliseconds,
+                TraceId = operation.TraceId ?? traceOfCaller,
+                HasData = options.KeepsArgumentsInHistory,
+            };
+        }
+    }
+
+    private ClaimCommand CreateFailure(ClaimRun run, Exception error, ILogger logger, bool canRetry)
+    {
+        uint failures = run.Claim.Failures + 1;
+        bool isFinal = !canRetry || failures > options.Retry.MaxRetries;
+        ClaimCommand report = run.CreateFailure(
+            error,
+            failures,
+            isFinal ? TimeSpan.Zero : GetRetryDelay(run, error, (int)failures, logger)
+        );
+        report.Failed.IsFinal = isFinal;
+        report.Failed.Run ??= new JobRun();
+        report.Failed.Run.Error = ExceptionText.GetMessages(error);
+        report.Failed.StackTrace = _exceptions.GetStackTraces(error);
+        return report;
+    }
+
+    private TimeSpan GetRetryDelay(ClaimRun run, Exception error, int retry, ILogger logger)
+    {
+        TimeSpan? generated = null;
+        try
+        {
+            generated = options.Retry.DelayGenerator?.Invoke(new JobRetryContext { Exception = error, RetryNumber = retry });
+        }
+        catch (Exception e)
+        {
+            ClaimLog.CallbackFailed(logger, $"the DelayGenerator of {ClaimIds.Describe(Offer.Work)}", e);
+        }
+
+        TimeSpan delay = generated ?? options.Retry.GetDelay(retry, seed: run.Claim.FencingToken);
+        return TimeSpan.FromTicks(Math.Clamp(delay.Ticks, 0, ClaimLimits.MaxDelay.Ticks));
+    }
+
+    private ClaimCommand Fail(ClaimRun run, Exception error, ILogger logger, bool canRetry)
+    {
+        ClaimCommand report = CreateFailure(run, error, logger, canRetry);
+        if (report.Failed.IsFinal)
+        {
+            ClaimLog.JobFailed(logger, ClaimIds.Describe(run.Claim), report.Failed.Failures, error);
+        }
+        else
+        {
+            string delay = GoDuration.Format(TimeSpan.FromMilliseconds(report.Failed.DelayMs));
+            ClaimLog.AttemptFailed(logger, report.Failed.Failures, ClaimIds.Describe(run.Claim), delay, error);
+        }
+
+        return report;
+    }
+}
+
+/// <summary>This version of the application cannot read a job. Its handler has not run.</summary>
+#pragma warning disable CA1032, CA1064 // Only the jobs throw and catch it.
+internal sealed class UnreadableJobException(Exception cause) : Exception(cause.Message, cause);

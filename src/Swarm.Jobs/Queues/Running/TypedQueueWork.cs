@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Hosting;
+
+namespace Swarm.Jobs;
+
+/// <summary>A queue whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
+/// <typeparam name="TJob">The type of the jobs.</typeparam>
+/// <param name="offer">What the leader learns about the queue.</param>
+/// <param name="options">Its options.</param>
+/// <param name="services">The services of the application.</param>
+/// <param name="json">Converts the jobs.</param>
+/// <param name="getHandler">Gets the handler from a scope. Null if this host only enqueues.</param>
+internal sealed class TypedQueueWork<TJob>(
+    WorkOffer offer,
+    JobQueueOptions options,
+    IServiceProvider services,
+    JsonTypeInfo<TJob> json,
+    Func<IServiceProvider, IJobHandler<TJob>>? getHandler
+) : QueueWork(offer, options, services)
+{
+    public override bool IsOffered => getHandler is not null && base.IsOffered;
+
+    /// <exception cref="ArgumentException">The job is too large.</exception>
+    public ByteString Serialize(TJob job)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        ReadOnlyMemory<byte> data = MessageJson.Serialize(job, json);
+        if (data.Length > ClaimLimits.MaxArgumentBytes)
+        {
+            throw new ArgumentException(
+                $"The JSON of the job has {data.Length} bytes, but the limit is {ClaimLimits.MaxArgumentBytes}. "
+                    + "Store larger data in your database, and pass its key.",
+                nameof(job)
+            );
+        }
+
+        return UnsafeByteOperations.UnsafeWrap(data);
+    }
+
+    public override object Read(JobRecord job)
+    {
+        // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former queue with its name.
+        if (Offer.Schedule is not null && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
+        {
+            const string Message =
+                "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
+            throw new UnreadableJobException(new JsonException(Message));
+        }
+
+        // A job whose members all have defaults accepts the empty job of such a schedule.
+        if (Offer.Schedule is null && job is { Planned: not null, Arguments.IsEmpty: true })
+        {
+            const string Message =
+                "This job is a run of a schedule, but this host has a queue with its name. Give the schedule another name.";
+            throw new UnreadableJobException(new JsonException(Message));
+        }
+
+        return Deserialize(job.Arguments, json)!;
+    }
+
+    /// <exception cref="UnreadableJobException">This version cannot read the job.</exception>
+    public static TJob Deserialize(ByteString data, JsonTypeInfo<TJob> json)
+    {
+        try
+        {
+            // The leader stores no arguments for a planned time.
+            return JsonSerializer.Deserialize(data.IsEmpty ? "{}"u8 : data.Span, json) ?? throw new JsonException("The JSON is null.");
+        }
+        catch (Exception e) when (e is JsonException or NotSupportedException)
+        {
+            string message = $"This version cannot read the job as {typeof(TJob).Name}. Deploy one that can, then retry it. {e.Message}";
+            throw new UnreadableJobException(new JsonException(message, e));
+        }
+    }
+
+    protected override Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop) =>
+        getHandler is null
+            ? throw new InvalidOperationException($"This host has no handler for {typeof(TJob).Name}. Pass one to AddJobQueue.")
+            : getHandler(scope).HandleAsync((TJob)job, attempt, stop);
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Microsoft.Extensions.Options;
+
+namespace Swarm.Jobs;
+
+/// <summary>Checks the arguments and options of applications, before the leader would reject them.</summary>
+internal static class ClaimArguments
+{
+    /// <summary>Timers support at most 49 days.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
+
+    /// <summary>Checks a key, an id, a group or the name of a lock, and returns it.</summary>
+    public static string CheckKey(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
+    {
+        ArgumentNullException.ThrowIfNull(text, name);
+        return ClaimIds.IsValidKey(text)
+            ? text
+            : throw new ArgumentException($"Use a text of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters.", name);
+    }
+
+    /// <summary>Converts a checkpoint or a result.</summary>
+    public static ByteString ToData(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
+    {
+        ArgumentNullException.ThrowIfNull(text, name);
+        ByteString data = ByteString.CopyFromUtf8(text);
+        if (data.Length > ClaimLimits.MaxResultBytes)
+        {
+            throw new ArgumentException(
+                $"The text has {data.Length} bytes, but the limit is {ClaimLimits.MaxResultBytes}. Store larger data in your database.",
+                name
+            );
+        }
+
+        return data;
+    }
+
+    /// <summary>Checks an option.</summary>
+    /// <exception cref="OptionsValidationException">The value is out of its range.</exception>
+    public static void CheckOption<T>(
+        object options,
+        string work,
+        T value,
+        T min,
+        T max,
+        [CallerArgumentExpression(nameof(value))] string? name = null
+    )
+        where T : IComparable<T>
+    {
+        if (value.CompareTo(min) < 0 || value.CompareTo(max) > 0)
+        {
+            Type type = options.GetType();
+            throw new OptionsValidationException(
+                work,
+                type,
+                [$"{type.Name}.{name} of '{work}' is {value}. Set a value from {min} to {max}."]
+            );
+        }
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Jobs;
+
+/// <summary>Jobs, keys, leader-only work and locks: starts and stops the <see cref="ClaimRunner"/> with the host.</summary>
+internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runner) : HostFeature
+{
+    private const string StateName = "jobs-stopped";
+
+    private volatile IReadOnlyList<string>? _stoppedProcesses;
+
+    // A cluster that has stopped for another one gives no leases, and the node says why.
+    public override IEnumerable<string> Problems => runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded ? [problem] : [];
+
+    public override IEnumerable<string> Notices => runner.Quarantines;
+
+    public static ClaimRunner CreateRunner(IServiceProvider services)
+    {
+        ClaimWork[] work = [.. services.GetServices<ClaimWork>().Where(static w => w.IsOffered)];
+        HostFeatureContext context = services.GetRequiredService<HostFeatureContext>();
+        SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
+        return new ClaimRunner(
+            work,
+            new ClaimConnection(context.Connect, context.IsOutdated) { ConnectToAlternatives = context.ConnectToAlternatives },
+            services.GetRequiredService<IMailboxFactory>(),
+            services.GetRequiredService<IIdGenerator>().NewId(),
+            new LeaseTimes(options.Leases.Duration) { LongDuration = options.Leases.LongJobDuration },
+            context.Loggers.CreateLogger<SwarmNode>(),
+            new WorkDeadlines(context.ShutdownTimeout, context.DrainTimeout)
+        )
+        {
+            MinFencingToken = options.Recovery.MinFencingToken,
+            WaitsForRestore = options.Recovery.WaitsForRestore,
+            Host = context,
+            HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
+            StartNode = context.EnsureNodeStartedAsync,
+            StartTimeout = options.StartTimeout,
+            IsClusterFragile = () => context.IsClusterFragile,
+            IsAlone = leaseId => context.FindManagerFeature<JobsFeature>()?.IsLeaseOfOnlyNode(leaseId) == true,
+            FindWebEndpoint = new OwnWebServer(services, options.Addresses.HttpPort).Find,
+        };
+    }
+
+    public override Task OnNodeStartedAsync(CancellationToken cancellationToken)
+    {
+        _stoppedProcesses = [.. host.LoadState(StateName).TakeLast(ClaimLimits.MaxStoppedProcesses)];
+        runner.Start(_stoppedProcesses);
+        return Task.CompletedTask;
+    }
+
+    public override string? FindStartProblem() => runner.HasLease ? null : "this host has no lease yet";
+
+    public override void BeginStop()
+    {
+        runner.BeginStop();
+        if (runner.CountsCrashes && _stoppedProcesses is { } earlier)
+        {
+            SaveStop([.. earlier.TakeLast(ClaimLimits.MaxStoppedProcesses - 1), runner.ProcessId]);
+        }
+    }
+
+    public override Task DrainAsync(CancellationToken cancellationToken) => runner.DrainAsync(cancellationToken);
+
+    public override Task StopAsync(CancellationToken cancellationToken) => runner.StopAsync(cancellationToken);
+
+    // Without a quorum, no leader learns that this is no crash. The next process then tells it.
+    private void SaveStop(string[] processes)
+    {
+        try
+        {
+            host.SaveState(StateName, processes);
+        }
+        catch (SwarmException e)
+        {
+            ClaimLog.StopNotSaved(runner.Logger, e.Message);
+        }
+    }
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Jobs;
+
+/// <summary>Log messages of leases and claims. Event ids and names are part of the public contract.</summary>
+internal static partial class ClaimLog
+{
+    /// <summary>Logs the stop of leader-only work. A host can have too many keys and jobs for that.</summary>
+    public static void OnStop(ILogger logger, ClaimRun run)
+    {
+        if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Shutdown })
+        {
+            WorkStops(logger, ClaimIds.GetName(run.Claim.Work));
+        }
+        else if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Moved })
+        {
+            WorkMoves(logger, ClaimIds.GetName(run.Claim.Work));
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 40,
+        Level = LogLevel.Information,
+        Message = "starts the leader-only work {Work} with the fencing token {FencingToken}"
+    )]
+    public static partial void WorkStarts(ILogger logger, string work, long fencingToken);
+
+    [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
+    public static partial void WorkStops(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 42,
+        Level = LogLevel.Warning,
+        Message = "stops its keys, jobs, locks and leader-only work, because no manager renewed its lease ({Reason}). "
+            + "Other hosts can start this work"
+    )]
+    public static partial void LeaseLost(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 43,
+        Level = LogLevel.Critical,
+        Message = "{Work} has not ended within {Seconds} s after the cancellation of its token, so another host can now run it at the same time. {Cause}"
+    )]
+    public static partial void WorkOverdue(ILogger logger, string work, double seconds, string cause);
+
+    [LoggerMessage(
+        EventId = 44,
+        Level = LogLevel.Error,
+        Message = "{Work} failed. Unless it was removed, it starts again in {Delay}, on this host or on another one"
+    )]
+    public static partial void WorkFailed(ILogger logger, string work, string delay, Exception error);
+
+    [LoggerMessage(
+        EventId = 45,
+        Level = LogLevel.Error,
+        Message = "keys, jobs, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
+            + "of this version. Upgrade all managers. SwarmKit managers do not support them"
+    )]
+    public static partial void LeasesUnsupported(ILogger logger);
+
+    [LoggerMessage(EventId = 46, Level = LogLevel.Warning, Message = "the host stops, but this work ignores its stop request: {Work}")]
+    public static partial void WorkLeft(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 69,
+        Level = LogLevel.Warning,
+        Message = "the shutdown timeout expired before a leader confirmed the results of {Count} jobs, so they may run again ({Reason})"
+    )]
+    public static partial void ResultsNotReported(ILogger logger, int count, string reason);
+
+    [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some work of this host cannot run: {Reason}")]
+    public static partial void LeaseRejected(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 48,
+        Level = LogLevel.Warning,
+        Message = "{Work} has not ended after its stop request, so no other host can start it. {Cause}. To continue now, restart this host"
+    )]
+    public static partial void WorkHangs(ILogger logger, string work, string cause);
+
+    [LoggerMessage(EventId = 68, Level = LogLevel.Error, Message = "{Problem}")]
+    public static partial void LockNotDisposed(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 49,
+        Level = LogLevel.Information,
+        Message = "stops the leader-only work {Work}, because it moves to another host"
+    )]
+    public static partial void WorkMoves(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 72,
+        Level = LogLevel.Warning,
+        Message = "{Work} is still in StartAsync after {Seconds} s. Other keys now start before it. Give its connections a timeout"
+    )]
+    public static partial void StartHangs(ILogger logger, string work, double seconds);
+
+    [LoggerMessage(EventId = 70, Level = LogLevel.Warning, Message = "attempt {Attempt} of {Job} failed. The next one starts in {Delay}")]
+    public static partial void AttemptFailed(ILogger logger, uint attempt, string job, string delay, Exception error);
+
+    [LoggerMessage(
+        EventId = 71,
+        Level = LogLevel.Error,
+        Message = "{Job} failed in its last attempt ({Attempt}). It does not run again unless you retry it"
+    )]
+    public static partial void JobFailed(ILogger logger, string job, uint attempt, Exception error);
+
+    [LoggerMessage(EventId = 77, Level = LogLevel.Warning, Message = "{Problem}")]
+    public static partial void WorkProblem(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 78,
+        Level = LogLevel.Information,
+        Message = "{Count} long jobs continue. They stop in {Seconds} s, unless this host has a lease again"
+    )]
+    public static partial void LongJobsContinue(ILogger logger, int count, double seconds);
+
+    [LoggerMessage(
+        EventId = 79,
+        Level = LogLevel.Warning,
+        Message = "{Job} has ended with an exception {Circumstance}. This is no failed attempt, and it runs again"
+    )]
+    public static partial void AttemptInterrupted(ILogger logger, string job, string circumstance, Exception error);
+
+    [LoggerMessage(
+        EventId = 83,
+        Level = LogLevel.Warning,
+        Message = "this host cannot read {Job}. Another host gets it. If none can read it, this is a failed attempt"
+    )]
+    public static partial void JobUnreadable(ILogger logger, string job, Exception error);
+
+    [LoggerMessage(
+        EventId = 84,
+        Level = LogLevel.Warning,
+        Message = "at a stop, the jobs of {Queue} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
+    )]
+    public static partial void GraceShortened(ILogger logger, string queue, string time);
+
+    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
+    public static partial void StopNotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
+    public static partial void CallbackFailed(ILogger logger, string callback, Exception error);
+}

@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Manager;
+using Swarm.Rpc;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+
+namespace Swarm.Jobs;
+
+/// <summary>
+/// Sends commands to the leader, in order. While one call is in flight, the next commands wait, and then share a call and a log entry.
+/// Failed calls are resent, so an outbox needs a session unless all its commands are idempotent. Belongs to one mailbox.
+/// </summary>
+/// <param name="name">Identifies this outbox on the leader.</param>
+/// <param name="mailbox">Runs the work.</param>
+/// <param name="getRoute">Gets the way to the leader. Throws a <see cref="SwarmException"/> if there is none.</param>
+/// <param name="onEmpty">Called when no command waits any more.</param>
+internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
+{
+    private const int MaxWaiting = 100_000;
+    private const int MinBusyBatch = 4;
+    private const string UnknownOutcome =
+        "The change may or may not have been stored. Retrying is safe with the same id or key; without an id, a new call adds a new job";
+
+    private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
+
+    // Slow disks can need this time. If the leader is silent, the renewals end the call much earlier.
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly LinkedList<Pending> _waiting = [];
+    private long _lastResponse = mailbox.Time.GetTimestamp();
+    private ulong _lastCall;
+    private ulong _lastCommand;
+    private long _sessionId;
+    private (int Count, TaskCompletionSource Reached)? _expected;
+
+    // The route of the call in flight, while the leader can delay this call.
+    private ClaimRoute? _delayable;
+    private bool _isSending;
+    private bool _isClosed;
+
+    public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>Gets the number of calls that the leader has answered.</summary>
+    public long Responses { get; private set; }
+
+    /// <summary>Gets the number of finished job attempts that the leader has not confirmed.</summary>
+    public int UnreportedJobs =>
+        _waiting.Count(static pending =>
+            pending.Command.ActionCase is ClaimAction.Succeeded or ClaimAction.Failed
+            && ClaimIds.GetKind(pending.Command.Work) == WorkKind.Queue
+        );
+
+    public static SwarmException Stopped() =>
+        new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host") { Reason = ClaimReasons.HostStopped };
+
+    public static SwarmException ToError(ClaimResult result) =>
+        new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
+
+    /// <summary>Adds a command of a caller.</summary>
+    /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
+    public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
+    {
+        if (_waiting.Count >= MaxWaiting)
+        {
+            string message = $"{MaxWaiting} calls of this host wait for the leader. Await earlier calls before you start more";
+            response.TrySetException(new SwarmException(SwarmErrorCode.ResourceExhausted, message));
+            return;
+        }
+
+        Add(new Pending(command, response, mailbox.Time.GetTimestamp(), IsReport: false, IsUrgent: true));
+    }
+
+    /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
+    /// <param name="response">Receives the result.</param>
+    /// <param name="isUrgent">False for the success of a job for which nothing waits, as far as this host knows.</param>
+    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true) =>
+        Add(new Pending(command, response, Added: 0, IsReport: true, isUrgent));
+
+    public void Close() => _isClosed = true;
+
+    /// <summary>Sets the session that deduplicates resends. Commands sent in an earlier one fail rather than run twice.</summary>
+    public void SetSession(long id)
+    {
+        if (id == _sessionId)
+        {
+            return;
+        }
+
+        _sessionId = id;
+        foreach (Pending sent in _waiting.Where(static pending => pending.Number > 0))
+        {
+            const string Message = $"this host's session expired before the leader confirmed the call. {UnknownOutcome}";
+            sent.Response?.TrySetException(
+                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = FeatureContext.SessionExpiredReason }
+            );
+        }
+    }
+
+    // Reads need a fresh result, and the other two carry a fencing token.
+    private static bool IsIdempotent(ClaimCommand command) =>
+        command.ActionCase is ClaimAction.Get or ClaimAction.Watch or ClaimAction.Checkpoint or ClaimAction.Progress;
+
+    private static void Complete(Pending pending, ClaimResult result)
+    {
+        if (result.Code == 0 || pending.IsReport)
+        {
+            pending.Response?.TrySetResult(result);
+        }
+        else
+        {
+            pending.Response?.TrySetException(ToError(result));
+        }
+    }
+
+    private void Add(Pending pending)
+    {
+        _waiting.AddLast(pending);
+        if (_expected is { } expected && _waiting.Count >= expected.Count)
+        {
+            expected.Reached.TrySetResult();
+        }
+
+        if (pending.IsUrgent && _delayable is { } route)
+        {
+            _delayable = null;
+            mailbox.Observe(EndDelayAsync(route));
+        }
+
+        if (!_isSending)
+        {
+            // The call starts in a later turn, so that it contains all commands that are already in the mailbox.
+            _isSending = true;
+            mailbox.Post(SendAllAsync);
+        }
+    }
+
+    private async Task SendAllAsync()
+    {
+        int failures = 0;
+        while (!_isClosed && TakeBatch() is { Commands.Count: > 0 } batch)
+        {
+            try
+            {
+                await SendAsync(batch);
+                failures = 0;
+                await LingerAsync(batch.Commands.Count);
+            }
+            catch (Exception e) when (ManagerCalls.IsCallError(e))
+            {
+                // After a pause of the process, the first failure says nothing about the leader.
+                if (++failures > 1)
+                {
+                    FailOldCommands(ManagerCalls.ToError(e));
+                }
+                await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerCalls.GetRetryDelay(failures), mailbox.Time);
+            }
+        }
+
+        foreach (Pending unsent in _waiting.Where(static pending => !pending.IsReport))
+        {
+            unsent.Response?.TrySetException(Stopped());
+        }
+
+        _waiting.Clear();
+        _isSending = false;
+        onEmpty();
+    }
+
+    // Busy callers send their next commands right after their results. Without this wait, the first of them would get a call for itself.
+    private async Task LingerAsync(int completed)
+    {
+        if (completed < MinBusyBatch || _waiting.Count >= ClaimLimits.MaxBatch)
+        {
+            return;
+        }
+
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = mailbox.Time.CreateTimer(_ => reached.TrySetResult(), null, MaxLinger, Timeout.InfiniteTimeSpan);
+        _expected = (_waiting.Count + completed, reached);
+        await reached.Task;
+        _expected = null;
+    }
+
+    private ClaimCommands TakeBatch()
+    {
+        var batch = new ClaimCommands();
+        int bytes = 0;
+        LinkedListNode<Pending>? node = _waiting.First;
+        while (node is not null && batch.Commands.Count < ClaimLimits.MaxBatch && bytes < ClaimLimits.MaxBatchBytes)
+        {
+            LinkedListNode<Pending>? next = node.Next;
+            if (node.Value is { IsReport: false, Response.Task.IsCompleted: true })
+            {
+                _waiting.Remove(node);
+            }
+            else
+            {
+                batch.Commands.Add(node.Value.Command);
+                bytes += node.Value.Command.CalculateSize();
+            }
+
+            node = next;
+        }
+
+        return batch;
+    }
+
+    private async Task SendAsync(ClaimCommands batch)
+    {
+        ClaimRoute route = getRoute();
+        _lastCall++;
+        batch.Sequence = new CallSequence
+        {
+            Term = route.Term,
+            Sender = name,
+            Number = _lastCall,
+        };
+        NumberCommands(batch);
+        ClaimResults response;
+        try
+        {
+            _delayable = _waiting.Take(batch.Commands.Count).Any(static pending => pending.IsUrgent) ? null : route;
+            response = await WriteAsync(route, batch);
+        }
+        finally
+        {
+            _delayable = null;
+        }
+
+        Responses++;
+        _lastResponse = mailbox.Time.GetTimestamp();
+        foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
+        {
+            Complete(_waiting.First!.Value, result);
+            _waiting.RemoveFirst();
+        }
+    }
+
+    // A command is numbered when it is first sent, so one that is still waiting survives the expiry of the session.
+    private void NumberCommands(ClaimCommands batch)
+    {
+        if (_sessionId == 0 || batch.Commands.All(IsIdempotent))
+        {
+            return;
+        }
+
+        batch.Sequence.SessionId = _sessionId;
+        LinkedListNode<Pending>? node = _waiting.First;
+        foreach (ClaimCommand command in batch.Commands)
+        {
+            if (node!.Value.Number == 0 && !IsIdempotent(command))
+            {
+                node.Value = node.Value with { Number = ++_lastCommand };
+            }
+
+            batch.Sequence.CommandNumbers.Add(node.Value.Number);
+            node = node.Next;
+        }
+    }
+
+    private async Task EndDelayAsync(ClaimRoute route)
+    {
+        try
+        {
+            await WriteAsync(route, new ClaimCommands());
+        }
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        {
+            // The delay also ends by itself.
+        }
+    }
+
+    private async Task<ClaimResults> WriteAsync(ClaimRoute route, ClaimCommands batch)
+    {
+        DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
+        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(batch, deadline: deadline, cancellationToken: route.Closing);
+        return await call;
+    }
+
+    private void FailOldCommands(SwarmException cause)
+    {
+        if (mailbox.Time.GetElapsedTime(_lastResponse) < ManagerCalls.MaxOutage)
+        {
+            return;
+        }
+
+        IEnumerable<Pending> expired = _waiting.Where(pending =>
+            !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerCalls.MaxOutage
+        );
+        foreach (Pending old in expired)
+        {
+            old.Response?.TrySetException(ManagerCalls.CreateOutageError(cause, UnknownOutcome));
+        }
+    }
+
+    private readonly record struct Pending(
+        ClaimCommand Command,
+        TaskCompletionSource<ClaimResult>? Response,
+        long Added,
+        bool IsReport,
+        bool IsUrgent,
+        ulong Number = 0
+    );
+}

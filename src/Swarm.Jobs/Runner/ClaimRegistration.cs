@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Swarm.Runtime;
+
+namespace Swarm.Jobs;
+
+/// <summary>Adds the work of claims to a host: queues, keyed work, leader-only work and locks.</summary>
+internal static class ClaimRegistration
+{
+    /// <summary>Checks the name of new work, and adds what all work needs. The caller adds its <see cref="ClaimWork"/>.</summary>
+    /// <returns>The id of the work.</returns>
+    public static string AddClaims(this ISwarmBuilder builder, WorkKind kind, string name, Type? type)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        if (!ClaimIds.IsValidName(kind, name))
+        {
+            throw new ArgumentException(
+                $"'{name}' cannot be the name of work. Set a name of {ClaimIds.DescribeValidNames(kind)}.",
+                nameof(name)
+            );
+        }
+
+        var added = new Registration(ClaimIds.OfWork(kind, name), kind, type);
+        List<Registration> earlier = [.. builder.Services.Select(static s => s.ImplementationInstance).OfType<Registration>()];
+        if (earlier.Find(added.ConflictsWith) is { } conflict)
+        {
+            throw new ArgumentException(
+                $"The application already has {ClaimIds.Describe(conflict.Id)}. Use another name and another type.",
+                nameof(name)
+            );
+        }
+
+        if (earlier.Count == ClaimLimits.MaxOffers)
+        {
+            throw new InvalidOperationException(
+                $"An application can have at most {ClaimLimits.MaxOffers} kinds of work. Use keyed work for more."
+            );
+        }
+
+        builder.Services.AddSingleton(added);
+        if (earlier.Count == 0)
+        {
+            builder.Services.TryAddSingleton(ClaimHostFeature.CreateRunner);
+            builder.AddJobs().AddHostFeature<ClaimHostFeature>();
+        }
+
+        return added.Id;
+    }
+
+    /// <exception cref="InvalidOperationException">The application has also added the type with <c>AddHostedService</c>.</exception>
+    public static void RequireNoHostedService<T>(IServiceCollection services, string method)
+    {
+        if (services.Any(static s => s.ServiceType == typeof(IHostedService) && !s.IsKeyedService && s.ImplementationType == typeof(T)))
+        {
+            throw new InvalidOperationException(
+                $"{typeof(T).Name} was added with {method} and with AddHostedService, so it would also run on each host. Remove AddHostedService."
+            );
+        }
+    }
+
+    private sealed record Registration(string Id, WorkKind Kind, Type? Type)
+    {
+        public bool ConflictsWith(Registration other) => other.Id == Id || (Type is not null && other.Type == Type && other.Kind == Kind);
+    }
+}

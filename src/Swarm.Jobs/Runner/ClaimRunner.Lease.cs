@@ -1,0 +1,456 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Jobs;
+
+// The renewals of the lease, and the stream of its claims.
+internal sealed partial class ClaimRunner
+{
+    private const int UnsupportedLimit = 8;
+
+    private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
+
+    // A pause explains only one lost lease, and only for a short time.
+    private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
+    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[ClaimLimits.RenewalPaddingBytes]);
+
+    private long? _blamedPause;
+    private long _streamMessages;
+    private CancellationTokenSource _leaseLost = new();
+    private LeaseDeadline _deadline;
+    private LeaseDeadline _longDeadline;
+    private IReadOnlyList<string> _stoppedProcesses = [];
+    private IReadOnlyList<WorkProblem> _clusterProblems = [];
+    private bool _hasSaidStarting;
+    private CancellationTokenSource? _stream;
+
+    private string _problem = "the node has not started";
+    private string? _problemReason;
+    private string _rejection = "";
+    private bool _isUnsupported;
+    private int _unsupportedCount;
+
+    /// <summary>Gets or sets whether this host takes no work, because its cluster has not reported a restore yet.</summary>
+    public bool WaitsForRestore { get; set; }
+
+    // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
+    private bool MustGiveUpLease =>
+        Host?.Load.ThreadPoolDelay >= (_phase == Phase.Running ? LeaseTimes.MaxStandstill : LeaseTimes.MaxStandstillAtStop)
+        && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping
+        && !IsAlone(_lease.LeaseId);
+
+    /// <summary>Waits until this host has a lease.</summary>
+    /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
+    /// <exception cref="SwarmException">No leader has responded.</exception>
+    public Task<(string Id, CancellationToken Lost)> GetLeaseAsync(CancellationToken cancellationToken) =>
+        RetryAsync(
+            _ => _lease.IsHeld ? Task.FromResult((_lease.LeaseId, _leaseLost.Token)) : throw CreateNoLeaseError(),
+            cancellationToken
+        );
+
+    // The lease creates the work of this host. So no call starts without it, except during a backoff.
+    private ClaimRoute GetRoute()
+    {
+        if ((_lease.IsHeld || _stalls.IsBackingOff) && _connection.Route is { Term: > 0 } route && _phase != Phase.Ended)
+        {
+            return route;
+        }
+
+        throw CreateNoLeaseError();
+    }
+
+    private SwarmException CreateNoLeaseError() => new(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
+
+    // _problem alone is only the error of whichever attempt failed last.
+    private string DescribeProblem() =>
+        _lease.Failures > 0 && _connection.SilentManagers is { Length: > 0 } silent
+            ? $"{_problem.TrimEnd('.')}. No response through {string.Join(", ", silent)}. "
+                + "If the managers are running, check the firewall and the MTU on these paths"
+            : _problem;
+
+    private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
+    {
+        (bool hasEnded, T? result) = await ManagerCalls.RetryAsync<(bool, T?)>(
+            async () => _phase == Phase.Ended ? (true, default) : (false, await call(GetRoute())),
+            Mailbox.Time,
+            cancellationToken
+        );
+        return hasEnded ? throw ClaimOutbox.Stopped() : result!;
+    }
+
+    private (LeaseDeadline Usual, LeaseDeadline Long) CreateDeadlines()
+    {
+        string leaseId = _lease.LeaseId;
+        return (new LeaseDeadline(Mailbox.Time, () => IsAlone(leaseId)), new LeaseDeadline(Mailbox.Time, () => IsAlone(leaseId)));
+    }
+
+    private void SetDeadlines()
+    {
+        _deadline.Set(_lease.RenewedAt + _times.StopAfter, _clock);
+        _longDeadline.Set(_lease.RenewedAt + _times.Long.StopAfter, _clock);
+    }
+
+    private void CheckLease()
+    {
+        // The time is read first, because a second node can join at any moment.
+        DateTimeOffset now = _clock.Now;
+        if (_lease.IsHeld && now - _lease.RenewedAt >= _times.HedgeDelay && IsAlone(_lease.LeaseId))
+        {
+            _lease.RenewAlone(now);
+            SetDeadlines();
+        }
+
+        if (!_lease.TryExpire(now))
+        {
+            return;
+        }
+
+        if (_phase < Phase.Releasing)
+        {
+            _problem = ExplainLoss();
+            ClaimLog.LeaseLost(Logger, DescribeProblem());
+        }
+
+        OnLeaseLost();
+        if (_runs.NextKeptEnd is { } end)
+        {
+            ClaimLog.LongJobsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
+        }
+    }
+
+    private string ExplainLoss()
+    {
+        if (MustGiveUpLease)
+        {
+            return $"this host gave it up: {Host!.Load.Problem}";
+        }
+
+        if (_stalls.IsBackingOff)
+        {
+            return _problem;
+        }
+
+        if (
+            Host?.RefreshLoad() is { LastPauseTimestamp: { } resumed } sample
+            && resumed != _blamedPause
+            && Mailbox.Time.GetElapsedTime(resumed) < PauseMemory
+        )
+        {
+            _blamedPause = resumed;
+            return sample.LastPauseReason;
+        }
+
+        if (!_deadline.HasRunOut && !_deadline.IsValid)
+        {
+            return "the clock was set forward, or the machine was suspended";
+        }
+
+        // The other causes do not delay renewals.
+        return Host?.Load is { Cause: Overload.Cpu or Overload.Memory } load ? $"{_problem}. Also, {load.Problem}" : _problem;
+    }
+
+    private void OnLeaseLost()
+    {
+        _hasLease = false;
+        (_deadline, _longDeadline) = CreateDeadlines();
+        CloseStream();
+        _runs.OnLeaseLost(_clock.Now, _lease.RenewedAt + _times.Long.StopAfter);
+        Owners.Clear();
+        _watchers.WakeAll();
+        _leaseLost.Cancel();
+        _leaseLost = new CancellationTokenSource();
+    }
+
+    private RenewLeaseRequest CreateRenewal()
+    {
+        // A job can end its process in its first attempt, while a new cluster has only two voters.
+        _hasEnoughManagers = _hasEnoughManagers || !IsClusterFragile() || _clock.Now - _startedAt >= MaxWaitForManagers;
+        var request = new RenewLeaseRequest
+        {
+            LeaseId = _lease.LeaseId,
+
+            // A new lease gets no work until the host confirms it. Otherwise a host that receives no responses would collect work forever.
+            IsStarting = !_lease.IsHeld || !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitsForRestore,
+            IsStopping = IsStopping,
+            Release = _phase == Phase.Releasing,
+            Web = FindWebEndpoint(),
+            Overload = Host?.Load.Cause ?? Overload.None,
+        };
+        _hasSaidStarting = request.IsStarting;
+
+        // After a failure, the lease has little time left. And a host without a stream opens one only after the response.
+        request.CanWait =
+            _phase == Phase.Running
+            && !request.IsStarting
+            && !request.IsStopping
+            && _stream is { IsCancellationRequested: false }
+            && _clock.Now - _lease.RenewedAt < _times.HedgeDelay;
+
+        // During a backoff, the new lease stays unconfirmed. It still tells the leader that this process did not crash.
+        if (!_lease.IsHeld)
+        {
+            request.IsFirst = _lease.IsFirst;
+            request.MinFencingToken = MinFencingToken;
+            request.StoppedProcessIds.Add(_stoppedProcesses);
+            request.Create = new HostLease
+            {
+                DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds),
+                LongDurationMs = (uint)Math.Ceiling(_times.LongDuration.TotalMilliseconds),
+                ProcessId = ProcessId,
+                Number = (uint)_lease.LostLeases,
+                Offers = { _work.Select(static work => work.Offer) },
+            };
+        }
+
+        return request;
+    }
+
+    private async Task RenewAsync(Renewal renewal, RenewLeaseRequest request)
+    {
+        try
+        {
+            ClaimRoute[] routes = _phase == Phase.Ended ? throw ClaimOutbox.Stopped() : _connection.BeginRenewal();
+
+            // Behind an MTU black hole, each new connection works until its first large message. A broken stream shows that a forwarding
+            // manager may have reconnected.
+            if (routes[0] != _connection.Route || _stream is not { IsCancellationRequested: false })
+            {
+                request.Padding = Padding;
+            }
+
+            bool isAnswered = false;
+            foreach (Task<bool> attempt in Array.ConvertAll(routes, route => TryRenewAsync(renewal, request, route)))
+            {
+                isAnswered |= await attempt;
+            }
+
+            if (isAnswered)
+            {
+                return;
+            }
+        }
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        {
+            OnRenewalFailed(ManagerCalls.ToError(e));
+        }
+
+        _lease.OnFailure(renewal, _clock.Now);
+        OnTimer();
+    }
+
+    private async Task<bool> TryRenewAsync(Renewal renewal, RenewLeaseRequest request, ClaimRoute route)
+    {
+        try
+        {
+            // A later response could not extend the lease. But a call that ends cancels a creation that waits for slow disks.
+            TimeSpan timeout = request.Create is null ? _times.StopAfter : _times.Duration;
+            using AsyncUnaryCall<RenewLeaseResponse> call = route.Client.RenewAsync(
+                request,
+                deadline: (Mailbox.Time.GetUtcNow() + timeout).UtcDateTime
+            );
+            OnRenewed(renewal, await call, route);
+            OnTimer();
+            return true;
+        }
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        {
+            OnRenewalFailed(ManagerCalls.ToError(e));
+            _connection.OnFailure(route);
+            return false;
+        }
+        finally
+        {
+            await _connection.EndRenewalAsync(route);
+        }
+    }
+
+    private void OnRenewed(Renewal renewal, RenewLeaseResponse response, ClaimRoute route)
+    {
+        CheckLease();
+        bool wasHeld = _lease.IsHeld;
+        bool isNewest = _phase != Phase.Ended && _lease.OnResponse(renewal, response.IsValid, _clock.Now);
+        _connection.OnResponse(route, isNewest ? response.Term : null);
+        if (!isNewest)
+        {
+            return;
+        }
+
+        _isUnsupported = false;
+        _unsupportedCount = 0;
+        _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
+        _problemReason = null;
+        CheckProgress(response, route);
+        CheckLease();
+        if (_lease.IsHeld)
+        {
+            if (!wasHeld && HostStarted.IsCancellationRequested)
+            {
+                _lease.Hurry();
+            }
+
+            SetDeadlines();
+            _hasLease = true;
+            _hasHadLease = true;
+            _calls.SetSession(response.SessionId);
+        }
+
+        _clusterProblems = response.Problems;
+        WaitsForRestore &= !response.IsRestored;
+
+        if (response.Rejection.Length > 0 && response.Rejection != _rejection)
+        {
+            ClaimLog.LeaseRejected(Logger, response.Rejection);
+        }
+
+        _rejection = response.Rejection;
+        if (_lease.IsHeld && _phase < Phase.Releasing && _stream is not { IsCancellationRequested: false })
+        {
+            Mailbox.Observe(FollowAsync(_connection.Route!));
+        }
+    }
+
+    private void CheckProgress(RenewLeaseResponse response, ClaimRoute route)
+    {
+        // Nobody else could take over the work of the only node.
+        if (_phase >= Phase.Releasing || (!_stalls.IsBackingOff && (!_lease.IsHeld || IsAlone(_lease.LeaseId))))
+        {
+            return;
+        }
+
+        if (_stalls.OnRenewed(response, new HostProgress(_runs.Index, _streamMessages, !Reports.IsEmpty, Reports.Responses), _clock.Now))
+        {
+            _lease.GiveUp(_clock.Now);
+        }
+
+        if (_stalls.IsBackingOff)
+        {
+            _problem =
+                $"this host gave up its lease because {_stalls.Problem} through {route.Connection}, although renewals got through. "
+                + "It takes work again after a backoff. Check the bandwidth, proxies and MTU between this host and the leader";
+        }
+    }
+
+    private void OnRenewalFailed(SwarmException error)
+    {
+        // A manager that is still joining gives the same response. The next attempts use other managers.
+        _unsupportedCount = error.Code == SwarmErrorCode.Unimplemented ? Math.Min(_unsupportedCount, UnsupportedLimit) + 1 : 0;
+        if (_unsupportedCount == UnsupportedLimit && !_isUnsupported)
+        {
+            _isUnsupported = true;
+            ClaimLog.LeasesUnsupported(Logger);
+        }
+
+        _problem = error.Message;
+        _problemReason = error.Reason;
+    }
+
+    private string FindProblem()
+    {
+        if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
+        {
+            return $"{Describe(overdue)} "
+                + (Host is { Load.Cause: not Overload.None } ? "has not ended after its stop request" : "ignores its stop request");
+        }
+
+        if (_runs.SlowStarts.Count > 0)
+        {
+            return $"{Describe(_runs.SlowStarts)} is still in StartAsync after {ClaimRunsMachine.MaxStartTime.TotalSeconds:0} s";
+        }
+
+        if (!_lease.IsHeld)
+        {
+            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {DescribeProblem()}";
+        }
+
+        List<(string Key, string Text)> problems =
+        [
+            .. _clusterProblems
+                .Where(static p => !IsQuarantine(p))
+                .Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
+        ];
+        problems.AddRange(Waits.FindEndless(_runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
+        if (
+            !HostStarted.IsCancellationRequested
+            && _clock.Now - _startedAt >= MaxApplicationStartTime
+            && _work.Any(static w => !w.Rules.IsHeldByCaller)
+        )
+        {
+            const string Text =
+                "the application has not started after a minute, so this host runs no jobs, keys or leader-only work yet. "
+                + "A hosted service is still in StartAsync, or the program has not called Run";
+            problems.Add(("start", Text));
+        }
+
+        if (WaitsForRestore)
+        {
+            const string Text =
+                "this host runs no jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
+                + "or start the host without the option WaitsForRestore";
+            problems.Add(("restore", Text));
+        }
+
+        Problems.Report(problems, _clock.Now);
+        IEnumerable<string> texts =
+        [
+            _rejection,
+            .. problems.Select(static problem => problem.Text),
+            .. _work.SelectMany(static w => w.Problems),
+        ];
+        return string.Join("; ", texts.Where(static text => text.Length > 0));
+    }
+
+    private void CloseStream()
+    {
+        CancellationTokenSource? stream = _stream;
+        _stream = null;
+        stream?.Cancel();
+    }
+
+    private async Task FollowAsync(ClaimRoute route)
+    {
+        CloseStream();
+        using var stream = CancellationTokenSource.CreateLinkedTokenSource(route.Closing);
+        _stream = stream;
+        _runs.OnStreamOpened();
+        Owners.OnStreamOpened();
+        bool hasWorked = false;
+        try
+        {
+            var request = new FollowClaimsRequest { LeaseId = _lease.LeaseId };
+            using AsyncServerStreamingCall<ClaimChanges> call = route.Client.Follow(request, cancellationToken: stream.Token);
+            while (
+                await call.ResponseStream.MoveNext(stream.Token)
+                && _stream == stream
+                && _runs.TryApply(call.ResponseStream.Current, _clock.Now)
+            )
+            {
+                hasWorked = true;
+                _streamMessages++;
+                Owners.Apply(call.ResponseStream.Current);
+                _watchers.Apply(call.ResponseStream.Current);
+                Step();
+            }
+        }
+        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        {
+            // The next renewal opens a new stream, or reports the problem.
+        }
+
+        if (_stream != stream)
+        {
+            return;
+        }
+
+        _stream = null;
+        if (hasWorked)
+        {
+            _lease.Hurry();
+            PostStep();
+        }
+    }
+}

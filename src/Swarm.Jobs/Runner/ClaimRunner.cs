@@ -1,0 +1,523 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+
+namespace Swarm.Jobs;
+
+/// <summary>
+/// Renews the lease of this host, receives its claims, and runs them, as <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/> decide. It
+/// also decides the order of the steps of a stop. <see cref="ClaimHostFeature"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the end of the host. Their sources have no timers.")]
+internal sealed partial class ClaimRunner
+{
+    // With nothing left to report, a stopping host does not wait long for a cluster that is down. Its lease expires by itself.
+    private const int MaxFailuresAtShutdown = 3;
+
+    // The time for the last reports, after the host has given up.
+    private static readonly TimeSpan LastChance = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
+
+    private readonly IReadOnlyList<ClaimWork> _work;
+    private readonly ClaimConnection _connection;
+    private readonly IMailboxFactory _mailboxes;
+    private readonly LeaseTimes _times;
+    private readonly WorkDeadlines _stopTimes;
+    private readonly LeaseClock _clock;
+    private readonly LeaseMachine _lease;
+    private readonly StallMachine _stalls;
+    private readonly ClaimRunsMachine _runs;
+    private readonly MailboxTimer _timer;
+    private readonly ClaimOutbox _calls;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Phase _phase;
+    private bool _isStepPosted;
+    private volatile string _healthProblem = "";
+    private volatile bool _hasLease;
+    private volatile bool _hasHadLease;
+    private volatile bool _hasEnoughManagers;
+    private DateTimeOffset _startedAt;
+
+    /// <summary>Creates a runner.</summary>
+    /// <param name="work">The work that this host has.</param>
+    /// <param name="connection">The way to the leader.</param>
+    /// <param name="mailboxes">Creates mailboxes. Also provides the clock.</param>
+    /// <param name="hostId">Identifies this start of the application: letters and digits.</param>
+    /// <param name="times">The times of the lease.</param>
+    /// <param name="logger">Receives events of the work.</param>
+    /// <param name="stopTimes">The limits for the stop. Default: none.</param>
+    public ClaimRunner(
+        IReadOnlyList<ClaimWork> work,
+        ClaimConnection connection,
+        IMailboxFactory mailboxes,
+        string hostId,
+        LeaseTimes times,
+        ILogger logger,
+        WorkDeadlines? stopTimes = null
+    )
+    {
+        _work = work;
+        _connection = connection;
+        _mailboxes = mailboxes;
+        _times = times;
+        Logger = logger;
+        Mailbox = mailboxes.CreateVital("claims");
+        _clock = new LeaseClock(Mailbox.Time);
+        _lease = new LeaseMachine(hostId, times);
+        _stalls = new StallMachine(times);
+        (_deadline, _longDeadline) = CreateDeadlines();
+        _stopTimes = stopTimes ?? WorkDeadlines.Unlimited;
+        _runs = new ClaimRunsMachine(work, times, _stopTimes);
+        Problems = new WorkProblemLog(logger);
+        _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
+        _calls = new ClaimOutbox($"{hostId}/calls", Mailbox, GetRoute, PostStep);
+        Reports = new ClaimOutbox($"{hostId}/reports", Mailbox, GetRoute, PostStep);
+    }
+
+    private enum Phase
+    {
+        New,
+        Running,
+
+        // Other hosts get the work, but the application still makes calls and holds locks.
+        HandingOver,
+        Stopping,
+        Releasing,
+        Ended,
+    }
+
+    public Mailbox Mailbox { get; }
+
+    public ILogger Logger { get; }
+
+    /// <summary>Gets the outbox for reports and locks. They must not wait behind a flood of jobs.</summary>
+    public ClaimOutbox Reports { get; }
+
+    /// <summary>Gets the owners of keys. Thread-safe.</summary>
+    public KeyOwners Owners { get; } = new();
+
+    /// <summary>Gets the keys that run on this host. Thread-safe.</summary>
+    public LocalKeys LocalKeys { get; } = new();
+
+    public Func<WebEndpoint?> FindWebEndpoint { get; init; } = static () => null;
+
+    public long MinFencingToken { get; init; }
+
+    /// <summary>Gets the source of load samples. Without one, the host never counts as overloaded.</summary>
+    public HostFeatureContext? Host { get; init; }
+
+    /// <summary>Gets the clock for the code of the application. Its timers must not run that code on a vital thread. Thread-safe.</summary>
+    public TimeProvider ApplicationTime => _mailboxes.Time;
+
+    /// <summary>Gets the text for the health check. It is empty if all is well. Thread-safe.</summary>
+    public string Problem => _healthProblem;
+
+    /// <summary>Gets a token that is cancelled when the application has started. Until then, the host gets only locks.</summary>
+    public CancellationToken HostStarted { get; init; } = new(canceled: true);
+
+    /// <summary>Gets the function that checks whether a lease belongs to a host that is the whole cluster.</summary>
+    public Func<string, bool> IsAlone { get; init; } = static _ => false;
+
+    /// <summary>Gets the function that checks whether the cluster lacks managers, so that the end of one process would lose its state.</summary>
+    public Func<bool> IsClusterFragile { get; init; } = static () => false;
+
+    /// <summary>Gets whether this host runs work that a crash would count against. Thread-safe.</summary>
+    public bool CountsCrashes => _work.Any(static work => !work.Rules.IsHeldByCaller);
+
+    /// <summary>Gets the id of this start of the application. Thread-safe.</summary>
+    public string ProcessId => _lease.ProcessId;
+
+    /// <summary>Gets whether the host has begun to stop.</summary>
+    public bool IsStopping => _phase > Phase.Running;
+
+    private WorkProblemLog Problems { get; }
+
+    /// <summary>Gets whether the leader has confirmed the last renewal, and the host no longer waits for more managers. Thread-safe.</summary>
+    public bool HasLease => _hasLease && _hasEnoughManagers;
+
+    /// <summary>Gets the number of leases that this host has lost.</summary>
+    public int LostLeases => _lease.LostLeases;
+
+    /// <summary>Starts to request a lease. Thread-safe.</summary>
+    /// <param name="stoppedProcesses">The earlier processes of this node that have stopped normally.</param>
+    public void Start(IReadOnlyList<string> stoppedProcesses)
+    {
+        Mailbox.Post(() =>
+        {
+            if (_phase == Phase.New)
+            {
+                _phase = Phase.Running;
+                _startedAt = _clock.Now;
+                _stoppedProcesses = stoppedProcesses;
+                _problem = "the node has not reached a leader yet";
+                WarnOfShortenedGrace();
+                Step();
+            }
+        });
+        HostStarted.Register(() =>
+            Mailbox.Post(() =>
+            {
+                // A first request that is not sent yet needs no second one.
+                if (_hasSaidStarting)
+                {
+                    _lease.Hurry();
+                    Step();
+                }
+            })
+        );
+    }
+
+    /// <summary>Takes no more work, and begins to stop what runs. Calls and locks continue. Thread-safe.</summary>
+    public void BeginStop() => Mailbox.Post(HandOver);
+
+    /// <summary>Waits until jobs and keys have ended, ignore their stop request, or have no time left. Thread-safe.</summary>
+    /// <param name="cancellationToken">Ends all grace periods.</param>
+    public Task DrainAsync(CancellationToken cancellationToken) =>
+        Mailbox.RunAsync(async () =>
+        {
+            HandOver();
+            using CancellationTokenRegistration _ = cancellationToken.Register(() => Mailbox.Post(OnOutOfTime));
+            while (_phase == Phase.HandingOver && !_runs.IsDrained(_clock.Now))
+            {
+                await Task.Delay(CheckInterval, Mailbox.Time, CancellationToken.None);
+                _runs.OnTimer(_clock.Now);
+                Step();
+            }
+        });
+
+    /// <summary>Stops all work, then releases the lease. Thread-safe.</summary>
+    /// <param name="cancellationToken">Ends all grace periods, and a moment later the wait.</param>
+    public Task StopAsync(CancellationToken cancellationToken) => Mailbox.RunAsync(() => StopInMailboxAsync(cancellationToken));
+
+    /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
+    /// <exception cref="ClaimLostException">The claim was lost while the code waited for a thread. It has not run.</exception>
+    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunApplicationCodeAsync(run.Claim.Work, () =>
+        {
+            run.HasBegun = true;
+            return run.IsHeld ? code() : Task.FromException(new ClaimLostException());
+        });
+
+    /// <summary>Runs code of the application on a thread of its own, until its first wait. Thread-safe.</summary>
+    public Task RunBlockingCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunBlockingCodeAsync(run.Claim.Work, code);
+
+    /// <summary>Reads or logs an exception outside of this mailbox, because its members are code of the application.</summary>
+    public async Task<ClaimCommand> ReportFailureAsync(ClaimRun run, Func<ClaimCommand> createReport)
+    {
+        ClaimCommand? report = null;
+        await _mailboxes.RunApplicationCodeAsync(run.Claim.Work, () =>
+        {
+            report = createReport();
+            return Task.CompletedTask;
+        });
+        return report!;
+    }
+
+    /// <summary>Reports that a key has started, so that the next one can start. Thread-safe.</summary>
+    public void OnStarted(ClaimRun run) =>
+        Mailbox.Post(() =>
+        {
+            _runs.OnStarted(run, _clock.Now);
+            PostStep();
+        });
+
+    /// <summary>Stops an attempt that has exceeded its timeout. Thread-safe.</summary>
+    public void OnTimeout(ClaimRun run) =>
+        Mailbox.Post(() =>
+        {
+            _runs.Stop(run, StopReason.TimedOut, _clock.Now);
+            PostStep();
+        });
+
+    private void CancelToken(ClaimRun run)
+    {
+        try
+        {
+            run.Cancellation.Cancel();
+        }
+        catch (AggregateException e)
+        {
+            ClaimLog.CallbackFailed(Logger, $"a callback of the token of {ClaimIds.Describe(run.Claim)}", e.Flatten());
+        }
+    }
+
+    private void HandOver()
+    {
+        if (_phase == Phase.New)
+        {
+            End();
+        }
+        else if (_phase == Phase.Running)
+        {
+            _phase = Phase.HandingOver;
+            _lease.Hurry();
+            _runs.OnHandover(_clock.Now);
+            Step();
+        }
+    }
+
+    private void WarnOfShortenedGrace()
+    {
+        foreach (ClaimWork queue in _work.Where(static work => work.Rules.IsJob))
+        {
+            if (queue.ShutdownGrace != ClaimWork.DefaultShutdownGrace && queue.ShutdownGrace > _stopTimes.CancelWork)
+            {
+                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(queue.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
+            }
+        }
+    }
+
+    private void OnOutOfTime()
+    {
+        _runs.OnOutOfTime(_clock.Now);
+        Step();
+    }
+
+    private async Task StopInMailboxAsync(CancellationToken cancellationToken)
+    {
+        HandOver();
+        if (_phase < Phase.Stopping)
+        {
+            _phase = Phase.Stopping;
+            _lease.Hurry();
+            _runs.OnShutdown(_clock.Now);
+            Step();
+        }
+
+        using ITimer limit = Mailbox.Time.CreateTimer(_ => Mailbox.Post(End), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using (cancellationToken.Register(() => Mailbox.Post(GiveUp)))
+        {
+            await _ended.Task;
+        }
+
+        await _connection.CloseAsync();
+
+        void GiveUp()
+        {
+            limit.Change(LastChance, Timeout.InfiniteTimeSpan);
+            OnOutOfTime();
+        }
+    }
+
+    private void End()
+    {
+        if (_phase == Phase.Ended)
+        {
+            return;
+        }
+
+        if (_runs.Executing.Count > 0)
+        {
+            ClaimLog.WorkLeft(Logger, Describe(_runs.Executing));
+        }
+
+        if (Reports.UnreportedJobs > 0)
+        {
+            ClaimLog.ResultsNotReported(Logger, Reports.UnreportedJobs, _problem);
+        }
+
+        _phase = Phase.Ended;
+        _timer.Stop();
+        _calls.Close();
+        Reports.Close();
+        OnLeaseLost();
+        _runs.RemoveAll(_clock.Now);
+        ExecuteOutputs();
+        _ended.SetResult();
+    }
+
+    private void OnTimer()
+    {
+        bool hadSlowStarts = _runs.SlowStarts.Count > 0;
+        _runs.OnTimer(_clock.Now);
+        if (!hadSlowStarts && _runs.SlowStarts.Count > 0)
+        {
+            ClaimLog.StartHangs(Logger, Describe(_runs.SlowStarts), ClaimRunsMachine.MaxStartTime.TotalSeconds);
+        }
+
+        Step();
+        _healthProblem = FindProblem();
+    }
+
+    // One step serves all inputs that are in the mailbox.
+    private void PostStep()
+    {
+        if (!_isStepPosted)
+        {
+            _isStepPosted = true;
+            Mailbox.Post(Step);
+        }
+    }
+
+    private void Step()
+    {
+        _isStepPosted = false;
+        if (_phase is Phase.New or Phase.Ended)
+        {
+            return;
+        }
+
+        CheckLease();
+        _runs.EndKept(_clock.Now);
+        _runs.StartDelayed(_clock.Now);
+        ExecuteOutputs();
+        ContinueShutdown();
+        if (_phase == Phase.Ended)
+        {
+            return;
+        }
+
+        if (MustGiveUpLease)
+        {
+            _lease.Postpone(_clock.Now);
+        }
+        else if (_lease.TryStartCall(_clock.Now, wantsLease: !_stalls.IsBackingOff) is { } renewal)
+        {
+            RenewLeaseRequest request = CreateRenewal();
+            Mailbox.Post(() => RenewAsync(renewal, request));
+        }
+
+        // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
+        _timer.Set(null);
+        _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptEnd));
+    }
+
+    private static DateTimeOffset Earliest(DateTimeOffset first, DateTimeOffset? second) => second < first ? second.Value : first;
+
+    private void ContinueShutdown()
+    {
+        if (_phase >= Phase.Stopping && Reports.IsEmpty && _runs.MustLeaveWork(_clock.Now))
+        {
+            End();
+            return;
+        }
+
+        // The other services have stopped, so nothing would dispose a lock that is overdue.
+        if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Rules.IsHeldByCaller: true }))
+        {
+            return;
+        }
+
+        // The leader accepts a result even after the lease has expired, as long as no other host has started the job.
+        if (_runs.HasTimeToReport(_clock.Now) && Reports.UnreportedJobs > 0)
+        {
+            return;
+        }
+
+        // Without a release, the work of this lease would wait for its end.
+        if (_lease.IsRequested && _lease.Failures < MaxFailuresAtShutdown)
+        {
+            _lease.Hurry();
+            return;
+        }
+
+        if (!_lease.IsHeld || _lease.Failures >= MaxFailuresAtShutdown || _runs.Executing.Count > 0)
+        {
+            End();
+        }
+        else if (_phase == Phase.Stopping && Reports.IsEmpty)
+        {
+            // The release ends all claims at once. So no lock may start from now on.
+            _phase = Phase.Releasing;
+            CloseStream();
+            _lease.Hurry();
+        }
+    }
+
+    private void ExecuteOutputs()
+    {
+        var overdue = new List<ClaimRun>();
+        while (_runs.Outputs.TryDequeue(out RunOutput? output))
+        {
+            ClaimRun run = output.Run;
+            switch (output)
+            {
+                case RunOutput.Start:
+                    run.Lease = _deadline;
+                    Mailbox.Observe(RunAsync(run));
+                    break;
+                case RunOutput.Cancel:
+                    ClaimLog.OnStop(Logger, run);
+                    _mailboxes.PostCancellation(() => CancelToken(run));
+                    break;
+                case RunOutput.Report report:
+                    bool canWait = report.Command.ActionCase == ClaimAction.Succeeded && run.Claim.IsIndependent();
+                    Reports.Report(report.Command, run.Reported, isUrgent: !canWait);
+                    break;
+                case RunOutput.Extend:
+                    Reports.Report(run.CreateReport().WithExtend(new()));
+                    break;
+                case RunOutput.Extended:
+                    run.Lease = _longDeadline;
+                    break;
+                case RunOutput.Overdue:
+                    overdue.Add(run);
+                    break;
+            }
+        }
+
+        if (overdue.Count == 0)
+        {
+            return;
+        }
+
+        // IsHeld reads the clock, so each run is asked once.
+        ILookup<bool, ClaimRun> byHold = overdue.ToLookup(static run => run.IsHeld);
+        if (byHold[false].ToList() is { Count: > 0 } lost)
+        {
+            LeaseTimes times = lost[0].IsLong ? _times.Long : _times;
+            ClaimLog.WorkOverdue(Logger, Describe(lost), (times.EndAfter - times.StopAfter).TotalSeconds, ExplainDelay(lost));
+        }
+
+        if (byHold[true].ToList() is { Count: > 0 } hanging)
+        {
+            ClaimLog.WorkHangs(Logger, Describe(hanging), ExplainDelay(hanging));
+        }
+    }
+
+    private string ExplainDelay(List<ClaimRun> overdue)
+    {
+        if (overdue.Exists(static run => !run.Cancellation.IsCancellationRequested))
+        {
+            return "Some tokens are not cancelled yet, because the callbacks of other tokens block. Make these callbacks short";
+        }
+
+        // Work that waits for a thread cannot end, although it obeys its token.
+        return Host?.Load is { Cause: not (Overload.None or Overload.Disk) } load
+            ? $"The host is overloaded: {load.Problem}"
+            : "It ignores its stop request. Pass the cancellation token to all calls, and dispose each lock";
+    }
+
+    private async Task RunAsync(ClaimRun run)
+    {
+        ClaimCommand report;
+        try
+        {
+            // The lease can have expired since the decision to start.
+            report = run.Stop is null ? await RunWorkAsync(run) : run.CreateRelease();
+        }
+        catch (ClaimLostException)
+        {
+            report = run.CreateRelease();
+        }
+        catch (Exception e)
+        {
+            // The text of an exception and the loggers are code of the application, too. One job must not stop all hosts in turn.
+            var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
+            report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
+            report.Failed.IsFinal = true;
+        }
+
+        _runs.OnEnded(run, report, _clock.Now);
+        PostStep();
+    }
+
+    private static string Describe(IReadOnlyCollection<ClaimRun> runs)
+    {
+        string first = ClaimIds.Describe(runs.First().Claim);
+        return runs.Count == 1 ? first : $"{first} (and {runs.Count - 1} more)";
+    }
+}

@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+
+namespace Swarm.Jobs;
+
+/// <summary>
+/// Compares the claims of this host with what it runs, and starts and stops the difference. Deterministic state machine without clock or I/O.
+/// Not thread-safe.
+/// </summary>
+/// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
+internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times, WorkDeadlines stopTimes)
+{
+    /// <summary>After this time, a key that is starting no longer delays other keys.</summary>
+    public static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(30);
+
+    private const int MaxKeysInHandover = 250;
+
+    private readonly Dictionary<string, StartQueue> _work = work.ToDictionary(static w => w.Offer.Work, static w => new StartQueue(w));
+    private readonly Dictionary<string, ClaimRun> _assigned = new(StringComparer.Ordinal);
+    private readonly HashSet<ClaimRun> _executing = [];
+    private readonly HashSet<ClaimRun> _stopping = [];
+    private readonly HashSet<ClaimRun> _slowStarts = [];
+    private readonly HashSet<ClaimRun> _inHandover = [];
+    private readonly HashSet<ClaimRun> _shortJobs = [];
+    private readonly HashSet<ClaimRun> _kept = [];
+    private readonly StartPace _pace = new();
+    private Queue<ClaimRun> _keysToHandOver = [];
+    private DateTimeOffset? _handoverAt;
+    private DateTimeOffset? _shutdownAt;
+    private bool _isOutOfTime;
+    private ulong _index;
+
+    /// <summary>Gets the actions for the adapter, in order.</summary>
+    public Queue<RunOutput> Outputs { get; } = new();
+
+    /// <summary>Gets the runs whose code has not ended.</summary>
+    public IReadOnlyCollection<ClaimRun> Executing => _executing;
+
+    /// <summary>Gets the runs that ignore their stop request.</summary>
+    public IEnumerable<ClaimRun> Overdue => _stopping.Where(static run => run.IsOverdue);
+
+    /// <summary>Gets the keys that are still starting after <see cref="MaxStartTime"/>.</summary>
+    public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
+
+    /// <summary>Gets the time for <see cref="StartDelayed"/>. Null if no key waits for it.</summary>
+    public DateTimeOffset? NextStart => _pace.NextTimer;
+
+    /// <summary>Gets the number of long jobs that continue, although their lease was lost.</summary>
+    public int Kept => _kept.Count;
+
+    /// <summary>Gets the time for <see cref="EndKept"/>. Null if no job waits for it.</summary>
+    public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
+
+    /// <summary>Gets the log index of the last stream message. 0 until the first one of a lease.</summary>
+    public ulong Index => _index;
+
+    /// <summary>Gets whether a stopping host can still wait for a leader to take its reports.</summary>
+    public bool HasTimeToReport(DateTimeOffset now) =>
+        now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + WorkDeadlines.DefaultTimeout);
+
+    /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
+    public bool IsDrained(DateTimeOffset now) =>
+        now >= _handoverAt + stopTimes.CancelLocks
+        || _isOutOfTime
+        || _executing.All(static run => run.IsOverdue || run.Work.Rules.IsHeldByCaller);
+
+    /// <summary>Gets whether jobs or keys still run, although the host has no more time for them.</summary>
+    public bool MustLeaveWork(DateTimeOffset now) =>
+        now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => !run.Work.Rules.IsHeldByCaller);
+
+    /// <summary>Stops the long jobs for which no new lease has come in time.</summary>
+    public void EndKept(DateTimeOffset now)
+    {
+        if (_kept.Count > 0)
+        {
+            _kept.Where(run => now >= run.KeptUntil).ToList().ForEach(run => Remove(run.Id, now));
+        }
+    }
+
+    /// <summary>Starts the keys that have waited for their turn.</summary>
+    public void StartDelayed(DateTimeOffset now)
+    {
+        if (_pace.NextTimer <= now)
+        {
+            _pace.OnTimer(now);
+            foreach (StartQueue queue in _work.Values)
+            {
+                StartNext(queue, now);
+            }
+        }
+    }
+
+    public void OnStreamOpened()
+    {
+        foreach (ClaimRun run in _assigned.Values)
+        {
+            run.IsConfirmed = false;
+        }
+    }
+
+    /// <summary>Processes a message of the stream. The lease must be valid.</summary>
+    /// <returns>False if the message is from a former leader. It could contain claims that this host has already released.</returns>
+    public bool TryApply(ClaimChanges changes, DateTimeOffset now)
+    {
+        if (changes.Index < _index)
+        {
+            return false;
+        }
+
+        _index = changes.Index;
+        foreach (string id in changes.Removed)
+        {
+            Remove(id, now);
+        }
+
+        foreach (Claim claim in changes.Claims)
+        {
+            Assign(claim, now);
+        }
+
+        if (changes.IsComplete)
+        {
+            _assigned.Values.Where(static run => !run.IsConfirmed && run.KeptUntil is null).ToList().ForEach(run => Remove(run.Id, now));
+        }
+
+        HandOverKeys(now);
+        return true;
+    }
+
+    /// <summary>Stops all work, except for long jobs.</summary>
+    /// <param name="longEnd">The time until which the long claims of this lease last.</param>
+    public void OnLeaseLost(DateTimeOffset now, DateTimeOffset longEnd)
+    {
+        foreach (ClaimRun run in _assigned.Values.ToList())
+        {
+            if (run.IsLong && _executing.Contains(run))
+            {
+                run.HasSeenOutage = true;
+                run.KeptUntil ??= longEnd;
+                _kept.Add(run);
+            }
+            else
+            {
+                Remove(run.Id, now);
+            }
+        }
+
+        EndKept(now);
+
+        _pace.Restart();
+
+        // The next lease can belong to a new cluster.
+        _index = 0;
+    }
+
+    /// <summary>Begins to stop all work. Locks stay, because the requests of the web server can still need them.</summary>
+    public void OnHandover(DateTimeOffset now)
+    {
+        if (_handoverAt is not null)
+        {
+            return;
+        }
+
+        _handoverAt = now;
+        _keysToHandOver = new(_assigned.Values.Where(static run => run.Work.Rules.HasManyKeys));
+        HandOverKeys(now);
+        OnTimer(now);
+    }
+
+    /// <summary>Begins to stop all work and all locks.</summary>
+    public void OnShutdown(DateTimeOffset now)
+    {
+        _shutdownAt ??= now;
+        OnHandover(now);
+    }
+
+    /// <summary>Ends all grace periods, because the host gives up.</summary>
+    public void OnOutOfTime(DateTimeOffset now)
+    {
+        _isOutOfTime = true;
+        OnHandover(now);
+        OnTimer(now);
+    }
+
+    /// <summary>Takes all claims from their runs.</summary>
+    public void RemoveAll(DateTimeOffset now) => _assigned.Keys.ToList().ForEach(id => Remove(id, now));
+
+    /// <summary>Checks the grace periods. It reads all runs that stop, so call it a few times in each second, and not after each input.</summary>
+    public void OnTimer(DateTimeOffset now)
+    {
+        if (_handoverAt is not null)
+        {
+            foreach (ClaimRun run in _assigned.Values.Where(run => _isOutOfTime || HasGraceEnded(run.Work, now)))
+            {
+                Stop(run, StopReason.Shutdown, now);
+            }
+        }
+
+        foreach (ClaimRun run in _work.Values.Where(static q => q.Work.Rules.HasManyKeys).SelectMany(static q => q.Starting).ToList())
+        {
+            run.StartingSince ??= now;
+            if (now - run.StartingSince >= MaxStartTime)
+            {
+                OnStarted(run, now);
+                _slowStarts.Add(run);
+            }
+        }
+
+        foreach (ClaimRun run in _shortJobs.Where(run => now - run.StartingSince >= LeaseTimes.LongRunTime).ToList())
+        {
+            _shortJobs.Remove(run);
+            Outputs.Enqueue(new RunOutput.Extend(run));
+        }
+
+        foreach (ClaimRun run in _stopping.Where(run => !run.IsOverdue && now >= run.OverdueAt))
+        {
+            run.IsOverdue = true;
+            Outputs.Enqueue(new RunOutput.Overdue(run));
+        }
+    }
+
+    public void OnStarted(ClaimRun run, DateTimeOffset now)
+    {
+        _slowStarts.Remove(run);
+        if (run.Stage == RunStage.Starting)
+        {
+            run.Stage = RunStage.Running;
+            StartQueue queue = _work[run.Claim.Work];
+            queue.Starting.Remove(run);
+            StartNext(queue, now);
+        }
+    }
+
+    public void OnEnded(ClaimRun run, ClaimCommand report, DateTimeOffset now)
+    {
+        OnStarted(run, now);
+        _executing.Remove(run);
+        _shortJobs.Remove(run);
+        _kept.Remove(run);
+        run.KeptUntil = null;
+        _stopping.Remove(run);
+        run.Stage = report.ActionCase == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
+        if (run.Stage == RunStage.Ended)
+        {
+            run.SetGone();
+        }
+
+        if (run.Stage == RunStage.Returned && run.Stop is not null)
+        {
+            Release(run);
+        }
+        else if (run.Stage == RunStage.Ended || run.Work.Rules.ReportsReturn)
+        {
+            // The leader need not know that a key has returned, because such keys must still spread.
+            Outputs.Enqueue(new RunOutput.Report(run, report));
+        }
+    }
+
+    public void Stop(ClaimRun run, StopReason reason, DateTimeOffset now)
+    {
+        if (run.Stage is RunStage.Queued or RunStage.Returned)
+        {
+            Release(run);
+        }
+        else if (run.Stage != RunStage.Ended && run.Stop is null)
+        {
+            run.Stop = reason;
+            LeaseTimes lease = run.IsLong ? times.Long : times;
+            run.OverdueAt = now + (reason == StopReason.Lost ? lease.EndAfter - lease.StopAfter : SwarmDefaults.StopGracePeriod);
+            _stopping.Add(run);
+            Outputs.Enqueue(new RunOutput.Cancel(run));
+        }
+    }
+
+    private bool HasGraceEnded(ClaimWork work, DateTimeOffset now) =>
+        work.Rules.IsHeldByCaller
+            ? now >= _shutdownAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelLocks
+            : now >= _handoverAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelWork;
+
+    // If all keys stopped at once, the last one would have no owner until all others have moved.
+    private void HandOverKeys(DateTimeOffset now)
+    {
+        while (_inHandover.Count < MaxKeysInHandover && _keysToHandOver.TryDequeue(out ClaimRun? run))
+        {
+            if (_assigned.GetValueOrDefault(run.Id) == run)
+            {
+                _inHandover.Add(run);
+                Stop(run, StopReason.Shutdown, now);
+            }
+        }
+    }
+
+    private void Assign(Claim claim, DateTimeOffset now)
+    {
+        if (!_work.TryGetValue(claim.Work, out StartQueue? queue))
+        {
+            return;
+        }
+
+        string id = ClaimIds.Of(claim);
+        if (!_assigned.TryGetValue(id, out ClaimRun? run) || run.Claim.FencingToken != claim.FencingToken)
+        {
+            Remove(id, now);
+            if (claim.IsLong)
+            {
+                // This host has stopped the job during an outage, and reports its end.
+                return;
+            }
+            run = new ClaimRun(id, claim, queue.Work);
+            _assigned.Add(id, run);
+            queue.Waiting.Enqueue(run);
+        }
+
+        run.IsConfirmed = true;
+        if (claim.IsLong)
+        {
+            run.IsLong = true;
+            run.KeptUntil = null;
+            _kept.Remove(run);
+            Outputs.Enqueue(new RunOutput.Extended(run));
+        }
+        if (claim.Stop != Claim.Types.Stop.None)
+        {
+            Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Cancelled, now);
+        }
+
+        StartNext(queue, now);
+    }
+
+    private void StartNext(StartQueue queue, DateTimeOffset now)
+    {
+        // A job that ends during the stop of the host can still need a lock.
+        bool isClosed = _handoverAt is not null && !queue.Work.Rules.IsHeldByCaller;
+        while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryPeek(out ClaimRun? run))
+        {
+            if (run is { Stage: RunStage.Queued, Work.Rules.HasManyKeys: true } && !isClosed && !_pace.TryStart(run, now))
+            {
+                return;
+            }
+
+            queue.Waiting.Dequeue();
+            if (run.Stage == RunStage.Queued && isClosed)
+            {
+                Release(run);
+            }
+            else if (run.Stage == RunStage.Queued)
+            {
+                run.Stage = RunStage.Starting;
+                queue.Starting.Add(run);
+                _executing.Add(run);
+                if (run.Work.Rules.IsJob && times.LongDuration > times.Duration)
+                {
+                    run.StartingSince = now;
+                    _shortJobs.Add(run);
+                }
+                Outputs.Enqueue(new RunOutput.Start(run));
+            }
+        }
+    }
+
+    private void Remove(string id, DateTimeOffset now)
+    {
+        if (_assigned.Remove(id, out ClaimRun? run))
+        {
+            run.SetGone();
+            _inHandover.Remove(run);
+            _shortJobs.Remove(run);
+            _kept.Remove(run);
+            Stop(run, StopReason.Lost, now);
+        }
+    }
+
+    private void Release(ClaimRun run)
+    {
+        run.SetGone();
+        run.Stage = RunStage.Ended;
+        Outputs.Enqueue(new RunOutput.Report(run, run.CreateRelease()));
+    }
+
+    private sealed class StartQueue(ClaimWork work)
+    {
+        public ClaimWork Work => work;
+
+        public Queue<ClaimRun> Waiting { get; } = new();
+
+        public HashSet<ClaimRun> Starting { get; } = [];
+    }
+}
+
+/// <summary>An output of <see cref="ClaimRunsMachine"/>.</summary>
+internal abstract record RunOutput(ClaimRun Run)
+{
+    /// <summary>Start the work.</summary>
+    internal sealed record Start(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>Cancel the token of the work.</summary>
+    internal sealed record Cancel(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>Send a report to the leader, until it has responded.</summary>
+    internal sealed record Report(ClaimRun Run, ClaimCommand Command) : RunOutput(Run);
+
+    /// <summary>Ask the leader to make the claim long.</summary>
+    internal sealed record Extend(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>From now on, the run relies on the long deadline of the current lease.</summary>
+    internal sealed record Extended(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>Log that the work ignores its stop request.</summary>
+    internal sealed record Overdue(ClaimRun Run) : RunOutput(Run);
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Jobs;
+
+/// <summary>Describes an exception with its inner ones, within the limits of the cluster. It runs code of the application. Thread-safe.</summary>
+internal class ExceptionText
+{
+    private const int MaxExceptions = 10;
+    private const int MaxInSummary = 4;
+    private const string Arrow = " ---> ";
+
+    private static readonly string[] OwnFrames = ["   at Swarm.Jobs.", "   at Swarm.Hosting.", "   at Swarm.Core.", "--- "];
+
+    public static ExceptionText Default { get; } = new();
+
+    /// <summary>Gets one line with the types and the messages. It ends with the cause, which is usually the innermost exception.</summary>
+    public static string Summarize(Exception error)
+    {
+        List<Exception> all = Flatten(error);
+
+        // What a timeout has interrupted is not its cause.
+        int timeout = all.FindIndex(static e => e is TimeoutException or OperationCanceledException);
+        all = timeout < 0 || error is AggregateException ? all : all[..(timeout + 1)];
+        all = error is AggregateException { InnerExceptions.Count: > 1 } ? [.. all.Take(MaxInSummary)] : all;
+        return Join(Arrow, [.. all.Take(1), .. all.Skip(1).TakeLast(MaxInSummary - 1)], ClaimLimits.MaxErrorLength, static e =>
+            $"{e.GetType().Name}: {GetMessage(e)}"
+        );
+    }
+
+    /// <summary>Gets the types and the messages, a line for each.</summary>
+    public static string GetMessages(Exception error) =>
+        Join('\n' + Arrow, Flatten(error), ClaimLimits.MaxMessagesLength, static e => $"{e.GetType()}: {GetMessage(e)}");
+
+    /// <summary>Gets the types and the frames. Without the messages, all failures at one place have the same text.</summary>
+    public string GetStackTraces(Exception error) =>
+        Join('\n' + Arrow, Flatten(error), ClaimLimits.MaxStackTraceLength, e => $"{e.GetType()}\n{GetFrames(e)}".TrimEnd());
+
+    /// <summary>Gets the frames. They depend on the JIT compiler, so a simulation replaces them.</summary>
+    protected virtual string? GetFrames(Exception error)
+    {
+        // The frames that have called the handler are always the same, and would hide the inner exceptions.
+        string[] lines = (error.StackTrace ?? "").Split('\n');
+        int last = Array.FindLastIndex(lines, static line =>
+            !Array.Exists(OwnFrames, own => line.StartsWith(own, StringComparison.Ordinal))
+        );
+        return string.Join('\n', last < 0 ? lines : lines[..(last + 1)]);
+    }
+
+    // The message of an aggregate repeats those of its inner exceptions.
+    private static string GetMessage(Exception error) =>
+        error is AggregateException { InnerExceptions.Count: > 0 and var count }
+            ? $"{count} inner {(count == 1 ? "exception" : "exceptions")}"
+            : error.Message;
+
+    // Depth first. Of a longer chain, the first ones and the last one stay.
+    private static List<Exception> Flatten(Exception error)
+    {
+        var all = new List<Exception>();
+        var next = new Stack<Exception>([error]);
+        while (all.Count < MaxExceptions && next.TryPop(out Exception? current))
+        {
+            all.Add(all.Count == MaxExceptions - 1 ? current.GetBaseException() : current);
+            if (current is AggregateException many)
+            {
+                many.InnerExceptions.Take(MaxExceptions).Reverse().ToList().ForEach(next.Push);
+            }
+            else if (current.InnerException is { } cause)
+            {
+                next.Push(cause);
+            }
+        }
+
+        return all;
+    }
+
+    // Short texts leave their share to the long ones.
+    private static string Join(string separator, List<Exception> errors, int maxLength, Func<Exception, string> describe)
+    {
+        string[] texts = [.. errors.Select(describe)];
+        int room = maxLength - (separator.Length * (texts.Length - 1));
+        int left = texts.Length;
+        foreach (int i in Enumerable.Range(0, texts.Length).OrderBy(i => texts[i].Length).ToList())
+        {
+            texts[i] = ForeignText.Cut(texts[i], room / left--).ReplaceLineEndings("\n");
+            room -= texts[i].Length;
+        }
+
+        return string.Join(separator, texts);
+    }
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs;
+
+/// <summary>The calls of this host that have waited for a job or a lock for a long time. Finds those that wait for themselves.</summary>
+internal sealed class LongWaits
+{
+    /// <summary>Shorter waits are usual, and are not noted.</summary>
+    public static readonly TimeSpan MinTime = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<object, (ClaimRun? Caller, Claim Wanted)> _waits = new();
+
+    /// <summary>Notes the last state of a wait. Thread-safe.</summary>
+    /// <param name="call">Identifies the call.</param>
+    /// <param name="caller">The job whose handler waits. Null for other code.</param>
+    /// <param name="wanted">The claim for which it waits.</param>
+    public void Set(object call, ClaimRun? caller, Claim wanted) => _waits[call] = (caller, wanted);
+
+    /// <summary>Notes the end of a wait. Thread-safe.</summary>
+    public void Remove(object call) => _waits.TryRemove(call, out _);
+
+    /// <summary>Describes the waits that cannot end on this host. Call it in the mailbox of the runs.</summary>
+    public IEnumerable<(string Key, string Text)> FindEndless(IReadOnlyCollection<ClaimRun> executing, bool isStarting)
+    {
+        if (_waits.IsEmpty)
+        {
+            yield break;
+        }
+
+        (ClaimRun? Caller, Claim Wanted)[] all = [.. _waits.Values];
+        if (
+            isStarting
+            && all.Select(static w => w.Wanted).Where(static c => c.Explanation?.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of)
+                is { } early
+        )
+        {
+            yield return (
+                "early",
+                $"the application waits for {ClaimIds.Describe(early)} before it has started, but jobs run only after the start. "
+                    + "Use EnqueueAsync in StartAsync, or wait in a BackgroundService"
+            );
+        }
+
+        List<(ClaimRun Caller, Claim Wanted)> waits =
+        [
+            .. all.Where(static w => w.Caller is { Stage: not RunStage.Ended })
+                .Select(static w => (w.Caller!, w.Wanted))
+                .OrderBy(static w => w.Item1.Id, StringComparer.Ordinal),
+        ];
+        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, waits, executing)) is ({ } caller, { } wanted))
+        {
+            string cause =
+                wanted.Work == ClaimIds.Locks
+                    ? "which it holds itself, or whose holder waits for one of its locks. Locks are not reentrant"
+                    : "which cannot end before it does";
+            yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
+        }
+
+        foreach (ClaimWork queue in FindBlockedQueues(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks)))
+        {
+            yield return (
+                $"places {queue.Offer.Work}",
+                $"all {queue.Offer.Concurrency} handlers of {ClaimIds.Describe(queue.Offer.Work)} on this host wait for jobs that need their "
+                    + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited jobs "
+                    + "a queue of their own"
+            );
+        }
+    }
+
+    private static bool WaitsForItself(
+        ClaimRun caller,
+        Claim wanted,
+        List<(ClaimRun Caller, Claim Wanted)> waits,
+        IReadOnlyCollection<ClaimRun> executing
+    )
+    {
+        Claim own = caller.Claim;
+        if (wanted.Work != ClaimIds.Locks)
+        {
+            bool hasOnlyPlace =
+                wanted.Explanation.WaitReason == WaitReason.Limit
+                && caller.Work.Offer.Limits is { } limits
+                && (limits.Total == 1 || (limits.PerPartition == 1 && wanted.Job.Partition == own.Job.Partition));
+            bool isInSameGroup = own.Job.Group.Length > 0 && wanted.Job.Group == own.Job.Group;
+            return wanted.Job.After == ClaimIds.Of(own)
+                || (wanted.Work == own.Work && (wanted.Key == own.Key || isInSameGroup || hasOnlyPlace));
+        }
+
+        var seen = new HashSet<ClaimRun>();
+        for (Claim? next = wanted; next is not null && FindHolder(next) is { } holder && seen.Add(holder); )
+        {
+            next = waits.Find(wait => wait.Caller == holder && wait.Wanted.Work == ClaimIds.Locks).Wanted;
+        }
+
+        return seen.Contains(caller);
+
+        ClaimRun? FindHolder(Claim waiter) =>
+            executing.FirstOrDefault(run => run.Work.Rules.IsHeldByCaller && run.Claim.Lock.Name == waiter.Lock.Name)?.Caller;
+    }
+
+    // All places of such a queue wait, and its handlers wait for a free place of it, perhaps through the handlers of other queues.
+    private static IEnumerable<ClaimWork> FindBlockedQueues(List<(ClaimRun Caller, Claim Wanted)> waits)
+    {
+        ILookup<string, Claim> wantedBy = waits.ToLookup(static wait => wait.Caller.Claim.Work, static wait => wait.Wanted);
+        return waits
+            .Select(static wait => wait.Caller)
+            .Distinct()
+            .CountBy(static run => run.Work)
+            .Where(queue => queue.Value >= queue.Key.Offer.Concurrency && NeedsOwnPlace(queue.Key.Offer.Work))
+            .Select(static queue => queue.Key);
+
+        bool NeedsOwnPlace(string queue)
+        {
+            List<string> reached = [queue];
+            for (int i = 0; i < reached.Count; i++)
+            {
+                reached.AddRange([.. wantedBy[reached[i]].Select(static claim => claim.Work).Except(reached)]);
+            }
+
+            return reached
+                .SelectMany(other => wantedBy[other])
+                .Any(claim => claim.Work == queue && claim.Explanation.WaitReason == WaitReason.NoFreePlace);
+        }
+    }
+}

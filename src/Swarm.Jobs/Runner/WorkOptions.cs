@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Swarm.Jobs;
+
+/// <summary>Creates the named options of work. Names of work ignore case, but those of .NET's options do not, and a wrong one is no error there.</summary>
+internal static class WorkOptions
+{
+    /// <summary>Adds the options of one work.</summary>
+    public static void Add<T>(IServiceCollection services, string name, Action<T>? configure)
+        where T : class => services.AddSingleton(new Name<T>(name)).Configure<T>(name, options => configure?.Invoke(options));
+
+    /// <summary>Applies the settings without a name, which are for all work of this kind, and then those with this name.</summary>
+    /// <exception cref="OptionsValidationException">The application has settings for a name that no work has.</exception>
+    public static T Create<T>(IServiceProvider services, string name)
+        where T : class, new()
+    {
+        var options = new T();
+        IConfigureOptions<T>[] all = [.. services.GetServices<IConfigureOptions<T>>()];
+        IEnumerable<IConfigureOptions<T>> defaults = all.Where(static s =>
+            s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>
+        );
+        foreach (IConfigureOptions<T> setup in defaults)
+        {
+            setup.Configure(options);
+        }
+
+        foreach (IConfigureNamedOptions<T> setup in all.OfType<IConfigureNamedOptions<T>>())
+        {
+            string? written = (setup as ConfigureNamedOptions<T>)?.Name;
+            CheckName<T>(services, written);
+            setup.Configure(name.Equals(written, StringComparison.OrdinalIgnoreCase) ? written : name, options);
+        }
+
+        foreach (IPostConfigureOptions<T> setup in services.GetServices<IPostConfigureOptions<T>>())
+        {
+            setup.PostConfigure(name, options);
+        }
+
+        return options;
+    }
+
+    private static void CheckName<T>(IServiceProvider services, string? written)
+    {
+        string[] names = [.. services.GetServices<Name<T>>().Select(static known => known.Text)];
+        if (written is { Length: > 0 } && !names.Contains(written, StringComparer.OrdinalIgnoreCase))
+        {
+            string problem =
+                $"The application sets {typeof(T).Name} for '{written}', but no work has this name. Use {string.Join(", ", names)}.";
+            throw new OptionsValidationException(written, typeof(T), [problem]);
+        }
+    }
+
+    private sealed record Name<T>(string Text);
+}

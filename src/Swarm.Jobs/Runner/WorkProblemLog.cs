@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Jobs;
+
+/// <summary>Logs each problem once, although its text changes or it comes and goes. Not thread-safe.</summary>
+internal sealed class WorkProblemLog(ILogger logger)
+{
+    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<string, DateTimeOffset> _lastSeen = new(StringComparer.Ordinal);
+
+    public void Report(List<(string Key, string Text)> problems, DateTimeOffset now)
+    {
+        foreach ((string key, DateTimeOffset seen) in _lastSeen)
+        {
+            if (now - seen >= Memory)
+            {
+                _lastSeen.Remove(key);
+            }
+        }
+
+        foreach ((string key, string text) in problems)
+        {
+            if (!_lastSeen.ContainsKey(key))
+            {
+                ClaimLog.WorkProblem(logger, text);
+            }
+
+            _lastSeen[key] = now;
+        }
+    }
+}

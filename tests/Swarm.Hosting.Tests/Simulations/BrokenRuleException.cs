@@ -1,6 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Hosting.Tests;
-
-/// <summary>A rule of a simulation does not hold.</summary>
-#pragma warning disable CA1032, CA1064 // Only the scenario catches it.
-internal sealed class BrokenRuleException(string message) : Exception(message);

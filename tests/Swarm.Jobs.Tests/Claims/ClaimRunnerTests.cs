@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>Tests how a node requests its leases, and reports problems with them.</summary>
+public sealed class ClaimRunnerTests
+{
+    [Fact]
+    public void ManagerWithoutLeases_IsReportedOnce()
+    {
+        using LogRecorder log = Run();
+
+        Assert.Single(log.Lines, static l => l.Contains("does not support leases", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void RejectedLease_IsReportedOnce()
+    {
+        using LogRecorder log = Run(Api.Ext.Claims.BindService(new FullCluster()));
+
+        Assert.Single(log.Lines, static l => l.Contains("this cluster is full", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void ManagerThatIsStillJoining_IsNotReportedAsOneWithoutLeases()
+    {
+        var manager = new StartingManager(StatusCode.Unimplemented);
+        manager.Ready.SetResult();
+
+        using LogRecorder log = Run(Api.Ext.Claims.BindService(manager));
+
+        Assert.True(manager.Requests.Count > 1);
+        Assert.DoesNotContain(log.Lines, static l => l.Contains("does not support leases", StringComparison.Ordinal));
+    }
+
+    // The leader can already have given work to this lease.
+    [Theory]
+    [InlineData(StatusCode.OK)]
+    [InlineData(StatusCode.Unavailable)]
+    public void Stop_DuringTheFirstRequest_ReleasesTheLease(StatusCode firstResponse)
+    {
+        using var log = new LogRecorder();
+        var loop = new SimulationLoop(1);
+        var manager = new StartingManager(firstResponse);
+        ClaimRunner runner = Start(loop, log, Api.Ext.Claims.BindService(manager));
+        Assert.True(loop.RunUntil(() => manager.Requests.Count > 0, TimeSpan.FromMinutes(1)));
+
+        Task stop = runner.StopAsync(CancellationToken.None);
+        loop.RunFor(TimeSpan.FromMilliseconds(100));
+        manager.Ready.SetResult();
+
+        Assert.True(loop.RunUntil(() => stop.IsCompletedSuccessfully, TimeSpan.FromMinutes(1)));
+        Assert.True(manager.Requests[^1].Release);
+    }
+
+    // Requests a lease for one minute.
+    private static LogRecorder Run(params ServerServiceDefinition[] services)
+    {
+        var log = new LogRecorder();
+        var loop = new SimulationLoop(1);
+        Start(loop, log, services);
+        loop.RunFor(TimeSpan.FromMinutes(1));
+        return log;
+    }
+
+    private static ClaimRunner Start(SimulationLoop loop, LogRecorder log, params ServerServiceDefinition[] services)
+    {
+        var issuer = new SimulatedCertificateIssuer(loop.ForkRandom());
+        ClusterCa ca = ClusterCa.Create(issuer, loop.Now);
+        var credentials = new NodeCredentialsSource(ca.IssueCredentials("node1", NodeRole.Manager, "c1", TimeSpan.FromDays(90), loop.Now));
+        SimulatedHost host = loop.AddHost("node1");
+        InMemoryHost network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer }).AddHost(host.Name, host.Create("rpc"));
+        var listen = new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of };
+        network.Listen("node1:4242", services, credentials, host.Create("server"), listen);
+        IRpcConnector connector = network.CreateConnector(RpcTrust.Mutual(credentials));
+        return LeaderOnlyRunner.Start(
+            ["invoices"],
+            _ => connector.Connect("node1:4242", SwarmRoleNames.Manager),
+            static (_, _) => throw new InvalidOperationException("the work must not run"),
+            host,
+            "program1",
+            log
+        );
+    }
+
+    private sealed class StartingManager(StatusCode firstResponse) : Api.Ext.Claims.ClaimsBase
+    {
+        public TaskCompletionSource Ready { get; } = new();
+
+        public List<RenewLeaseRequest> Requests { get; } = [];
+
+        public override async Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context)
+        {
+            Requests.Add(request);
+            StatusCode code = Requests.Count == 1 ? firstResponse : StatusCode.OK;
+            await Ready.Task;
+            return code == StatusCode.OK
+                ? new RenewLeaseResponse { IsValid = !request.Release }
+                : throw new RpcException(new Status(code, ""));
+        }
+    }
+
+    private sealed class FullCluster : Api.Ext.Claims.ClaimsBase
+    {
+        public override Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context) =>
+            Task.FromResult(new RenewLeaseResponse { IsValid = true, Rejection = "this cluster is full" });
+    }
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>Tests a lock that nobody disposes. All times are simulated.</summary>
+public sealed class AbandonedLockTests
+{
+    [Fact]
+    public void Lock_StaysHeld_AndIsReported_UntilAnOperatorRevokesIt()
+    {
+        using ClaimWorld world = new ClaimWorld().Start(hosts: 1);
+        IClusterLock used = world.Call(0, static c => c.Locks.AcquireAsync("used"));
+        world.Call(0, static async c => (await c.Locks.AcquireAsync("forgotten")).FencingToken);
+        world.RunFor(1);
+
+        GC.Collect();
+        world.RunFor(15);
+
+        Assert.StartsWith("nobody has disposed the lock 'forgotten'", world.Machines[0].Health.Description, StringComparison.Ordinal);
+        Assert.Equal(1, world.Logged("nobody has disposed"));
+        Assert.Null(world.Call(0, static c => c.Locks.TryAcquireAsync("forgotten")));
+        world.Call(0, static c => c.Node.Client.Work.RevokeAsync("locks", "forgotten"));
+        world.RunFor(5);
+        Assert.Equal((HealthStatus.Healthy, true), (world.Machines[0].Health.Status, used.IsHeld));
+    }
+}

@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>Tests the limits of queues, on hosts whose memory leaves 1 MiB for claims. All times are simulated.</summary>
+public sealed class FullQueueTests : IDisposable
+{
+    private const long Memory = 56L * 1024 * 1024;
+
+    private static readonly MemoryBudget Space = new(Memory);
+
+    private readonly ClaimWorld _world = new() { MemoryLimit = Memory };
+    private int _number;
+
+    private long Used => ClaimRecords.GetCounters(_world.State).JobBytes;
+
+    public void Dispose() => _world.Dispose();
+
+    [Fact]
+    public void SmallestManager_SetsTheLimit_HealthWarnsFirst_AndTheErrorSaysWhatUsesTheSpace()
+    {
+        _world.MemoryLimit = null;
+        Start(static _ => { }, hosts: 2);
+        _world.MemoryLimit = Memory;
+        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        while (_world.Machines[1].Health.Status == HealthStatus.Healthy)
+        {
+            Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
+            _world.RunFor(2);
+        }
+
+        Assert.Contains("the queue 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains(
+            ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now),
+            static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
+        );
+        Assert.Equal(
+            "the queue 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
+                + "at the same time. More memory raises the limit: the smallest manager can use 56 MiB",
+            Fill(bytes: 20_000).Message
+        );
+        RequireOtherWork();
+    }
+
+    [Fact]
+    public void Results_CountForTheirQueue_WhichContinuesAfterTheirRetention()
+    {
+        _world.OnMail = static run => run.ReturnAsync(new string('x', 4_000));
+        Start(static queue => queue.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Assert.Null(TryEnqueue(count: 400, bytes: 1));
+
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.RunFor(30);
+
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
+        Assert.Equal(JobWaitReason.NoSpace, _world.Find("400").WaitReason);
+        Assert.Contains("retained", Fill(bytes: 1).Message, StringComparison.Ordinal);
+        RequireOtherWork();
+        _world.Until(() => _world.Mails.Count == 400);
+    }
+
+    [Fact]
+    public void AMillionPartitions_WithALongRate_FillOnlyTheirQueue_WhichContinuesAfterThePeriod()
+    {
+        Start(static queue => queue.Limits.RatePerPartition = new JobRate(1, TimeSpan.FromMinutes(10)));
+        SwarmException? error = null;
+        for (int first = 0; first < 1_000_000 && error is null; first += 500)
+        {
+            IEnumerable<Mail> mails = Enumerable.Range(first, 500).Select(static i => new Mail($"{i}"));
+            Task call = _world.Begin(0, c => c.Jobs.EnqueueManyAsync(mails, static mail => new() { Partition = mail.To }));
+            _world.Until(() => call.IsCompleted);
+            error = (SwarmException?)call.Exception?.InnerException;
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, error?.Code);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
+        RequireOtherWork();
+
+        _world.RunFor(25 * 60);
+        Assert.InRange(Used, 0, 1_000);
+        Assert.Null(TryEnqueue(count: 1, bytes: 1));
+    }
+
+    [Fact]
+    public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
+    {
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());
+        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("retained"), new() { Id = "retained" }));
+        while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
+
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Fill(bytes: 1);
+        int stored = _world.Claims("queue/mail").Length;
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.RunFor(20);
+
+        Assert.Equal(stored, _world.Mails.Count);
+
+        bool IsStored(Task call)
+        {
+            _world.Until(() => call.IsCompleted);
+            return call.Exception is null;
+        }
+    }
+
+    [Fact]
+    public void Errors_CountForTheirQueue_AndOneCallDeletesAllFailedJobs()
+    {
+        _world.OnMail = static _ => throw new IOException(new string('x', 1_000));
+        Start(static queue => queue.Retry.MaxRetries = 0).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Fill(bytes: 1);
+        int stored = _world.Claims("queue/mail").Length;
+
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Until(() => _world.Mails.Count == stored);
+        _world.RunFor(3);
+
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.15);
+        Assert.StartsWith(
+            "the queue was full",
+            _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("swarmctl work delete queue/mail --failed", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+        RequireOtherWork();
+        Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
+        _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
+        Assert.Empty(_world.Claims("queue/mail"));
+    }
+
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData(60, 0)]
+    public void FailedJobs_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
+    {
+        _world.OnMail = static _ => throw new IOException();
+        Start(queue => (queue.Retry.MaxRetries, queue.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value)))
+            .Enqueue("a");
+        _world.RunFor(59);
+        Assert.Equal(JobState.Failed, _world.Find("a").State);
+
+        _world.RunFor(seconds is null ? 7_200 : 4);
+
+        Assert.Equal(left, _world.Claims("queue/mail").Length);
+    }
+
+    [Fact]
+    public void DeletionOfFailedJobs_KeepsOneThatWasRetriedMeanwhile()
+    {
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Enqueue("a");
+
+        _world.Send(0, ClaimCommand.ActionOneofCase.DeleteIfFailed, _world.Claims("queue/mail")[0]);
+
+        Assert.Single(_world.Claims("queue/mail"));
+    }
+
+    [Fact]
+    public void CallerWithoutALimit_SuchAsSwarmctl_GetsTheLimitOfTheApplication()
+    {
+        Start(static queue => queue.MaxJobs = 2).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Assert.Null(TryEnqueue(count: 2, bytes: 1));
+
+        SwarmException error = Assert.Throws<SwarmException>(() =>
+            _world.Send(
+                0,
+                new ClaimCommand
+                {
+                    Work = "queue/mail",
+                    Key = "manual",
+                    Enqueue = new() { Job = new() },
+                }
+            )
+        );
+
+        Assert.Contains("The limit is 2.", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void QueueNearBothLimits_HealthNamesTheOneThatIsReached()
+    {
+        Start(static queue => queue.MaxJobs = 40).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+
+        Assert.NotNull(TryEnqueue(count: 35, bytes: 20_000));
+        _world.RunFor(3);
+
+        Assert.Contains("0 failed use 0.6 MiB of 0.6 MiB", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+    }
+
+    // The table of the limits in the pages has these figures. .NET uses three quarters of the limit of a container.
+    [Theory]
+    [InlineData(256, 11, 4)]
+    [InlineData(1024, 56, 22)]
+    [InlineData(2048, 160, 64)]
+    [InlineData(4096, 480, 64)]
+    [InlineData(8192, 1013, 64)]
+    public void Space_FollowsTheMemory_AndItsLargestBackupNeedsNoMore(long container, long queue, long keys)
+    {
+        const long Mebibyte = 1024 * 1024;
+        var space = new MemoryBudget(container * Mebibyte / 4 * 3);
+
+        Assert.Equal(queue, space.GetLimit(WorkKind.Queue, own: 0, used: 0) / Mebibyte);
+        Assert.Equal(keys, space.GetPool(WorkKind.Keyed) / Mebibyte);
+        Assert.InRange(MemoryBudget.GetMemoryForRestore(space.MaxRestoreBytes) - space.Memory!.Value, 0, 16);
+    }
+
+    [Fact]
+    public void WaitersOfLocks_AreLimitedByTheMemory()
+    {
+        Start(static _ => { }).Call(0, static c => c.Locks.AcquireAsync("import"));
+
+        Task[] calls = [.. Enumerable.Range(0, 500).Select(_ => _world.Begin(0, static c => c.Locks.AcquireAsync("import")))];
+        _world.RunFor(5);
+
+        Assert.Equal(436, _world.Claims(ClaimIds.Locks).Length);
+        Assert.Equal(
+            65,
+            calls.Count(static call => call.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.ResourceExhausted })
+        );
+    }
+
+    [Theory]
+    [InlineData(56, null)]
+    [InlineData(200, "Give the managers more memory")]
+    public void BackupOfAFullQueue_FitsIntoAClusterWithTheSameMemory_AndASmallerOneSaysWhatToDo(int mebibytes, string? advice)
+    {
+        _world.MemoryLimit = mebibytes * 1024L * 1024;
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        while (TryEnqueue(count: 100, bytes: 20_000) is null) { }
+
+        List<BackupPart> parts = _world.SaveBackup();
+        using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
+
+        Exception? error = Record.Exception(() => other.Restore(parts));
+
+        Assert.Equal(advice is null ? _world.Claims("queue/mail").Length : 0, other.Claims("queue/mail").Length);
+        Assert.Contains(advice ?? "none", error?.Message ?? "none", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void BackupOfAQueueThatIsFullOfResults_FitsIntoAClusterWithTheSameMemory()
+    {
+        // All results together would be larger than the largest backup.
+        const int Count = 500;
+        string result = new('x', 4_000);
+        _world.OnMail = run => run.ReturnAsync(result);
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Assert.Null(TryEnqueue(Count, bytes: 1));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.RunFor(30);
+        using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
+
+        other.Restore(_world.SaveBackup());
+
+        Assert.Equal(JobWaitReason.NoSpace, _world.Find($"{Count}").WaitReason);
+        Assert.Equal(Count, other.Claims("queue/mail").Length);
+        Assert.Equal(_world.Mails.Count, other.Claims("queue/mail").Count(claim => claim.Job.Result.ToStringUtf8() == result));
+        RequireOtherWork();
+    }
+
+    [Fact]
+    public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
+    {
+        _world.MemoryLimit = 80L * 1024 * 1024;
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Fill(bytes: 20_000);
+        _world.MemoryLimit = Memory;
+
+        SimulatedMachine small = _world.AddHost(waits: false);
+
+        SwarmException error = Assert.Throws<SwarmException>(() => _world.Await(small.Started));
+        Assert.Contains("this host has too little memory to become a manager", error.Message, StringComparison.Ordinal);
+        Assert.Single(_world.Machines[0].Node.Life.Consensus!.Members.All);
+    }
+
+    [Fact]
+    public void WorkerWithTooLittleMemoryIsPromoted_ItSaysSo_AndLowersNoLimit()
+    {
+        _world.MemoryLimit = 80L * 1024 * 1024;
+        Start(static _ => { }, hosts: 3).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Fill(bytes: 20_000);
+        _world.MemoryLimit = Memory;
+        SimulatedMachine small = _world.AddHost();
+        _world.RunFor(2);
+
+        _world.Call(0, c => NodeWorld.SetRoleAsync(c.Node, small.Node, Api.NodeRole.Manager));
+        _world.RunFor(20);
+
+        Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
+        Assert.Equal(3, _world.Leader.Node.Life.Consensus!.Members.All.Count);
+        RequireOtherWork();
+    }
+
+    private ClaimWorld Start(Action<JobQueueOptions> configure, int hosts = 1)
+    {
+        _world.Application = node =>
+            node.AddJobQueue<Mail, MailHandler>(configure).AddJobQueue<Other, OtherHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+        return _world.Start(hosts);
+    }
+
+    private SwarmException? TryEnqueue(int count, int bytes)
+    {
+        Task[] calls = new Task[count];
+        for (int i = 0; i < count; i++)
+        {
+            var options = new EnqueueOptions { Id = $"{++_number}" };
+            calls[i] = _world.Begin(0, c => c.Jobs.EnqueueAsync(new Mail(new string('x', bytes)), options));
+        }
+
+        _world.Until(() => calls.All(static call => call.IsCompleted));
+        return (SwarmException?)calls.LastOrDefault(static call => call.IsFaulted)?.Exception!.InnerException;
+    }
+
+    private SwarmException Fill(int bytes)
+    {
+        SwarmException? error = null;
+        while (error is null)
+        {
+            Assert.True(Used < 4 * Space.Bytes);
+            error = TryEnqueue(count: 100, bytes);
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
+        return error;
+    }
+
+    private void RequireOtherWork()
+    {
+        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Other()));
+        _world.Call(0, static c => c.Keys.AddAsync("key"));
+        _world.Until(() => _world.Tenants.Count == 1);
+        _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync(new string('x', 4_000)));
+        Assert.NotNull(_world.Call(0, static c => c.Locks.TryAcquireAsync("lock")));
+    }
+
+    private sealed record Other(string Text = "");
+
+    private sealed class OtherHandler : IJobHandler<Other>
+    {
+        public Task HandleAsync(Other job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>Tests a program that enqueues with a client file, over TLS.</summary>
+public sealed class JobClientWithoutNodeTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+
+    public void Dispose() => _temporary.Dispose();
+
+    [Fact]
+    public async Task Client_EnqueuesAndReadsStates_ButNothingElse_UntilItIsRevoked()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
+        ClientFile file = await admin.Clients.CreateForJobsAsync("importer");
+        await using ServiceProvider program = new ServiceCollection()
+            .AddSwarmJobClient(file)
+            .AddJobSender<Mail>()
+            .Services.BuildServiceProvider();
+        IJobClient jobs = program.GetRequiredService<IJobClient>();
+        JobQueue mails = program.GetRequiredService<JobQueues>().GetQueue<Mail>();
+        await using SwarmClient other = SwarmClient.Connect(file);
+
+        IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(
+            Enumerable.Range(0, 50).Select(static i => new Mail($"{i % 49}")),
+            static m => new() { Id = m.To }
+        );
+        await host.Services.GetRequiredService<JobQueues>().GetQueue<Mail>().WaitAsync("7");
+
+        Assert.Equal(EnqueueOutcome.AlreadyExists, results[^1].Outcome);
+        Assert.Equal(JobState.Succeeded, (await mails.FindAsync("7"))!.State);
+        var get = new ClaimCommands
+        {
+            Commands =
+            {
+                new ClaimCommand
+                {
+                    Work = "queue/mail",
+                    Key = "7",
+                    Get = new(),
+                },
+            },
+        };
+        Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Job.Result);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
+        await AssertDeniedAsync(() => mails.DeleteAsync("7"));
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { Id = "7", IfExists = ExistingJob.Replace }));
+        await AssertDeniedAsync(() => program.GetRequiredService<JobBatches>().CloseAsync(new JobReference("mail", "7")));
+        await AssertDeniedAsync(() => program.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("a")));
+        await AssertDeniedAsync(() => other.Nodes.ListAsync());
+        await AssertDeniedAsync(() => other.Work.ListAsync());
+        Assert.True(Assert.Single(await admin.Clients.ListAsync()) is { EnqueueOnly: true, ReadOnly: false });
+        await admin.Clients.RevokeAsync("importer");
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("late")));
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task ClientThatMayOnlyRead_GetsNoDataOfJobs()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
+        await host.Services.GetRequiredService<JobQueues>().EnqueueAndWaitAsync(new Mail("secret"), new() { Id = "a" });
+        await host.Services.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("secret"));
+        await using SwarmClient reader = SwarmClient.Connect(await admin.Clients.CreateAsync("reader", isReadOnly: true));
+
+        Assert.All(await ReadAllAsync(admin), static bytes => Assert.True(bytes.AsSpan().IndexOf("secret"u8) >= 0));
+        Assert.All(await ReadAllAsync(reader), static bytes => Assert.Equal(-1, bytes.AsSpan().IndexOf("secret"u8)));
+        await host.StopAsync();
+
+        static async Task<byte[][]> ReadAllAsync(SwarmClient client)
+        {
+            var control = new Api.Control.ControlClient(client.Invoker);
+            return
+            [
+                (await client.JobHistory.GetJobAsync("mail", "a")).ToByteArray(),
+                (await control.ListResourcesAsync(new())).ToByteArray(),
+                (await control.GetResourceAsync(new() { ResourceId = "queue/mail/a" })).ToByteArray(),
+            ];
+        }
+    }
+
+    private static async Task AssertDeniedAsync(Func<Task> call) =>
+        Assert.Equal(SwarmErrorCode.PermissionDenied, (await Assert.ThrowsAsync<SwarmException>(call)).Code);
+
+    private sealed record Mail(string To);
+
+    private sealed class Handler : IJobHandler<Mail>
+    {
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            attempt.SetResultText("secret");
+            return Task.CompletedTask;
+        }
+    }
+}

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Manager;
+using Swarm.Runtime;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>Tests jobs with planned times on complete hosts. The simulated time starts at midnight, UTC.</summary>
+public sealed class ScheduledJobTests : IDisposable
+{
+    private const string Job = "queue/invoices";
+    private const string EachMinute = "* * * * *";
+
+    private readonly ClaimWorld _world = new();
+
+    private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
+
+    private ScheduleStatus Schedule => ClaimRecords.FindSchedule(_world.State, "invoices")!.Status;
+
+    private IEnumerable<Outcome> Outcomes => Schedule.History.Select(static entry => entry.Outcome);
+
+    public void Dispose() => _world.Dispose();
+
+    // Hangfire#1738
+    [Fact]
+    public void ThreeHosts_RunATimeOnce_InItsTimeZone()
+    {
+        _world.Application = static node => node.AddSchedule<Invoices>("invoices", "1 1 * * *", new() { TimeZone = "Europe/Vienna" });
+        _world.Start().RunFor(70);
+
+        Assert.Equal(["00:01"], Started);
+        Assert.Equal("2026-01-01T00:01Z", _world.Mails[0].Attempt.JobId);
+        Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", ScheduleRecords.Describe(Assert.Single(Schedule.History)));
+    }
+
+    // Hangfire#728, #1373 and #178; meteor-synced-cron#72
+    [Fact]
+    public void NewSchedule_ReplacesTheOldOne_AndRunsNoPastTime()
+    {
+        Start("1,4 * * * *").RunFor(150);
+
+        Declare("2,3 * * * *");
+        _world.AddHost();
+        _world.RunFor(120);
+
+        Assert.Equal(["00:01", "00:03"], Started);
+    }
+
+    // Hangfire#1591
+    [Fact]
+    public void AllHostsWereOff_OnlyTheLastTimeRuns()
+    {
+        Start(EachMinute);
+
+        Restart(offSeconds: 3_600);
+
+        Assert.Equal(["01:00"], Started);
+        Assert.Equal([Outcome.Missed, Outcome.Ran], Outcomes);
+    }
+
+    // Hangfire#1025
+    [Fact]
+    public void LongRun_SkipsPlannedTimes_AndDelaysATriggeredRun()
+    {
+        _world.OnMail = static run => run.WorkAsync(run.To.Length > 0 ? 90 : 1);
+        Start(EachMinute).RunFor(70);
+
+        _world.Call(0, static async c => await c.Queues.GetQueue("invoices").WaitAsync((await c.Schedules.TriggerAsync("invoices")).Id));
+
+        Assert.Equal(["00:01", ""], Started);
+        Assert.True(_world.Mails[1].Started >= _world.Mails[0].Started.AddSeconds(90));
+        Assert.Equal([Outcome.Ran, Outcome.Skipped], Outcomes);
+    }
+
+    // Hangfire.Azure.ServiceBusQueue#14
+    [Fact]
+    public void Restarts_StartNoRun_AndAnInterruptedRunUsesNoRetry()
+    {
+        _world.OnMail = static run => run.WorkAsync(60);
+        Start("1 * * * *").RunFor(70);
+
+        Restart();
+        Restart();
+        _world.RunFor(60);
+        Restart();
+
+        Assert.Equal(["00:01", "00:01", "00:01"], Started);
+        Assert.Equal([Outcome.Ran], Outcomes);
+    }
+
+    // Hangfire#2155 and #2196
+    [Fact]
+    public void RemovedFromTheCode_AddsNoJobs_AndSaysWhy()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddLocks();
+
+        Restart();
+        _world.RunFor(130);
+
+        Assert.Empty(_world.Claims(Job));
+        Assert.EndsWith("missed, because no running host had the code of the job", Schedule.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void FailedRun_IsAProblem_UntilItsRetrySucceeds()
+    {
+        _world.OnMail = static _ => throw new IOException("no paper");
+        Start("1 * * * *").RunFor(70);
+        Assert.EndsWith("failed (run 1), because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
+        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
+
+        _world.OnMail = static _ => Task.CompletedTask;
+        _world.Call(0, static c => c.Queues.GetQueue("invoices").RetryAsync("2026-01-01T00:01Z"));
+        _world.RunFor(1);
+
+        Assert.Equal([Outcome.Ran], Outcomes);
+        Assert.Empty(Schedule.Problem);
+    }
+
+    [Fact]
+    public void JobThatAlwaysFails_KeepsOnlyTheJobsOfItsHistory()
+    {
+        _world.OnMail = static _ => throw new IOException("no paper");
+
+        Start(EachMinute).RunFor(23 * 60);
+
+        Assert.Equal((23, ScheduleHistory.MaxEntries), (_world.Mails.Count, _world.Claims(Job).Length));
+    }
+
+    [Fact]
+    public void Pause_SurvivesARestart_AndItsTimesNeverRun()
+    {
+        Start(EachMinute).Call(0, static c => c.Queues.GetQueue("invoices").PauseAsync());
+        Restart();
+        _world.RunFor(60);
+
+        _world.Call(0, static c => c.Queues.GetQueue("invoices").ResumeAsync());
+        _world.RunFor(60);
+
+        Assert.Equal(["00:02"], Started);
+    }
+
+    [Fact]
+    public void ScheduleOfTheCode_IsListedAndPaused_ButNotSetOrRemoved()
+    {
+        _world.Application = static node => node.AddSchedule<Invoices>("Invoices", EachMinute).AddJobSender<Mail>();
+        _world.Start(hosts: 1).Call(0, static c => c.Schedules.PauseAsync("INVOICES"));
+
+        Assert.True(
+            Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "invoices", IsDeclared: true, IsPaused: true }
+        );
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.RemoveAsync("invoices")).Code);
+        Assert.Equal(
+            SwarmErrorCode.FailedPrecondition,
+            _world.Fails(0, static c => c.Schedules.SetAsync("invoices", "@daily", new Mail("a"))).Code
+        );
+    }
+
+    [Fact]
+    public void AnotherHostHasAQueueWithItsName_TheScheduleContinues_AndTakesNoJobOfThatQueue()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>("invoices");
+        _world.AddHost();
+
+        _world.Call(1, static c => c.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail("mail"), 6)));
+        _world.RunFor(70);
+
+        Assert.Equal([.. Enumerable.Repeat("mail", 6), "00:01"], Started);
+    }
+
+    [Fact]
+    public void AnotherHostHasAQueueWithItsName_WhoseJobNeedsNoArguments_ItTakesNoRun()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJobQueue<EmptyJob, OtherHandler>("invoices");
+        _world.AddHost();
+
+        _world.RunFor(4 * 60);
+
+        Assert.Equal(["00:01", "00:02", "00:03", "00:04"], Started);
+    }
+
+    [Theory]
+    [InlineData("invoices", "nightly", "UTC", "is not a cron expression")]
+    [InlineData("invoices", EachMinute, "Mars", "is unknown on this machine")]
+    [InlineData("my job", EachMinute, "UTC", "cannot be the name")]
+    public void InvalidValues_AreRejected(string name, string cron, string zone, string expected)
+    {
+        ISwarmBuilder node = new ServiceCollection().AddSwarmNode();
+
+        Assert.Contains(
+            expected,
+            Assert.Throws<ArgumentException>(() => node.AddSchedule<Invoices>(name, cron, new() { TimeZone = zone })).Message,
+            StringComparison.Ordinal
+        );
+    }
+
+    private void Declare(string cron) =>
+        _world.Application = node =>
+            node.AddSchedule<Invoices>("invoices", cron, configureQueue: static queue => queue.Retry.MaxRetries = 0);
+
+    private ClaimWorld Start(string cron)
+    {
+        Declare(cron);
+        return _world.Start(hosts: 1);
+    }
+
+    private void Restart(double offSeconds = 0)
+    {
+        _world.Stop(_world.Machines[0]);
+        _world.RunFor(offSeconds);
+        _world.Start(_world.Machines[0]);
+        _world.RunFor(10);
+    }
+
+    private sealed class OtherHandler : IJobHandler<EmptyJob>
+    {
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler<EmptyJob>
+    {
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.PlannedTime:HH:mm}"), attempt, cancellationToken);
+    }
+}

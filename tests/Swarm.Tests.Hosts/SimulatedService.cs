@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Hosting;
+
+namespace Swarm.Tests.Hosts;
+
+// The base class would run the work on the thread pool.
+internal abstract class SimulatedService : BackgroundService
+{
+    private Task? _work;
+
+    public override Task? ExecuteTask => _work;
+
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        _work = ExecuteAsync(cancellationToken);
+        return Task.CompletedTask;
+    }
+
+    public override Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+}

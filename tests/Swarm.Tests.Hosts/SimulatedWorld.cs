@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting;
+using Swarm.Hosting.Internal;
+using Swarm.Jobs;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Swarm.Testing;
+
+namespace Swarm.Tests.Hosts;
+
+/// <summary>
+/// The harness of all simulations of hosts: machines, their network, their clocks and their disks, in one thread with simulated time. The same
+/// seed gives the same run. A derived class adds a workload, or faults and rules. The README of this folder lists them.
+/// </summary>
+internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
+    where TMachine : SimulatedMachine
+{
+    private readonly InMemoryNetwork _connections;
+    private readonly bool _keepsLogs;
+
+    /// <summary>Creates a world without machines.</summary>
+    /// <param name="seed">The seed of all random choices.</param>
+    /// <param name="keepsLogs">True if <see cref="Log"/> contains the logs of the nodes.</param>
+    /// <param name="issuer">Creates the certificates. Null: a simulated issuer, which is fast.</param>
+    /// <param name="passesObjects">True if the network does not serialize messages, which is faster.</param>
+    protected SimulatedWorld(ulong seed, bool keepsLogs, CertificateIssuer? issuer = null, bool passesObjects = false)
+    {
+        _keepsLogs = keepsLogs;
+        Loop = new SimulationLoop(seed);
+        Network = new SimulatedNetwork(Loop);
+        Issuer = issuer ?? new SimulatedCertificateIssuer(Loop.ForkRandom());
+        Random = Loop.ForkRandom();
+        _connections = new InMemoryNetwork(
+            new InMemoryNetworkOptions
+            {
+                Policy = this,
+                Issuer = Issuer,
+                FindHost = (caller, name) => name == "127.0.0.1" ? caller : FindMachine(name)?.Name,
+                PassesObjects = passesObjects,
+                ConnectRoundTrips = 3,
+            }
+        );
+    }
+
+    public SimulationLoop Loop { get; }
+
+    public SimulatedNetwork Network { get; }
+
+    public CertificateIssuer Issuer { get; }
+
+    /// <summary>Gets the machines, the oldest first.</summary>
+    public List<TMachine> Machines { get; } = [];
+
+    /// <summary>Gets all faults, commands and log lines until now.</summary>
+    public List<string> Log { get; } = [];
+
+    public string History => string.Join('\n', Log);
+
+    /// <summary>Gets how often each kind of fault or command had an effect.</summary>
+    public Dictionary<string, int> Effects { get; } = [];
+
+    protected SeededRandom Random { get; }
+
+    /// <summary>Gets the simulated time after which a wait fails.</summary>
+    protected TimeSpan Limit { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>Finds the leader of the newest term. During a partition, a former leader can still believe that it leads.</summary>
+    public TMachine? FindLeader() =>
+        Machines
+            .Where(static m => !m.IsOff && m.Node.Manager is { Writer.IsLeading: true })
+            .MaxBy(static m => m.Node.Manager!.Writer.LeadingTerm);
+
+    /// <summary>Starts the program of a machine that is off. It does not wait for <see cref="SimulatedMachine.Started"/>.</summary>
+    /// <param name="configure">Changes the options of this start only.</param>
+    public void Start(TMachine machine, Action<SwarmNodeOptions>? configure = null)
+    {
+        SwarmNodeDependencies dependencies = Boot(machine);
+        machine.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
+        {
+            node.Services.AddSingleton<SimulatedMachine>(machine)
+                .AddSingleton<ExceptionText, SimulatedExceptionText>()
+                .AddSingleton<IMeterFactory>(machine.Meters)
+                .AddSingleton(dependencies.Network);
+            if (machine.Discovery is { } discovery)
+            {
+                node.Services.AddSingleton(discovery);
+            }
+
+            Configure(node, machine);
+            node.Services.Configure<SwarmNodeOptions>(options => configure?.Invoke(options));
+        });
+        machine.Started = machine.Host.Create("start").RunAsync(() => machine.Program.StartServicesAsync());
+    }
+
+    /// <summary>Sends SIGTERM. The machine stays on.</summary>
+    /// <returns>A task that ends with the program.</returns>
+    public Task BeginStop(TMachine machine)
+    {
+        Note($"{machine.Name} stops");
+        return machine.Host.Create("stop").RunAsync(machine.Program.StopAsync);
+    }
+
+    /// <summary>Ends the program of a machine without a signal.</summary>
+    /// <param name="machine">The machine. It can already be off.</param>
+    /// <param name="silently">True if the other machines notice this only after a timeout.</param>
+    /// <param name="cutsPower">True if the disk loses all that was not flushed.</param>
+    public void Kill(TMachine machine, bool silently = false, bool cutsPower = true)
+    {
+        if (machine.IsOff)
+        {
+            return;
+        }
+
+        Note($"{machine.Name} is off");
+        machine.Host.Crash();
+        _connections.Crash(machine.Name, silently);
+        if (cutsPower)
+        {
+            machine.Directory.Disk.CutPower();
+        }
+        else
+        {
+            machine.Directory.Disk.KillProcess();
+        }
+
+        machine.Meters.Dispose();
+        OnKilled(machine);
+    }
+
+    /// <summary>Drops all packets from and to a machine.</summary>
+    public void Isolate(TMachine machine)
+    {
+        machine.IsIsolated = true;
+        Network.Isolate(machine.Name);
+    }
+
+    /// <summary>Breaks the connections between a machine and all others.</summary>
+    public void ResetConnections(TMachine machine)
+    {
+        foreach (TMachine other in Machines.Where(m => m != machine))
+        {
+            _connections.Break(machine.Name, other.Name);
+        }
+    }
+
+    /// <summary>Silently drops the connections that one machine has open to another, like a NAT that forgets them. New ones work.</summary>
+    public void BlackHoleConnections(TMachine client, TMachine server) => _connections.BlackHole(client.Name, server.Name);
+
+    /// <summary>Gives a running machine another address.</summary>
+    public void ChangeAddress(TMachine machine, IPAddress address)
+    {
+        machine.Address = address;
+        machine.OnAddressChanged?.Invoke();
+        ResetConnections(machine);
+    }
+
+    /// <summary>Ends all faults of the network, the clocks and the load. Machines that are off stay off.</summary>
+    public void StopFaults()
+    {
+        Network.StopFaults();
+        foreach (TMachine machine in Machines)
+        {
+            machine.IsIsolated = false;
+            machine.ClockOffset = TimeSpan.Zero;
+            machine.Host?.Load.Reset();
+        }
+    }
+
+    /// <summary>Starts all machines that are off.</summary>
+    public void TurnOn() => Machines.FindAll(static m => m.IsOff).ForEach(machine => Start(machine));
+
+    /// <summary>Connects a computer that runs no node to the network.</summary>
+    public InMemoryHost AddComputer(string name, Mailbox mailbox) => _connections.AddHost(name, mailbox);
+
+    public void RunFor(double seconds) => RunFor(TimeSpan.FromSeconds(seconds));
+
+    public virtual void RunFor(TimeSpan time) => Loop.RunFor(time);
+
+    /// <summary>Runs until a condition is true, and returns the simulated seconds. It checks the condition after each step.</summary>
+    public double Until(Func<bool> condition)
+    {
+        DateTimeOffset start = Loop.Now;
+        if (!Loop.RunUntil(condition, Limit))
+        {
+            Assert.Fail($"The condition is still false after {Limit}.\n{string.Join('\n', Log.TakeLast(20))}");
+        }
+
+        return (Loop.Now - start).TotalSeconds;
+    }
+
+    /// <summary>Runs until a task has ended, and throws its error.</summary>
+    public void Await(Task task)
+    {
+        Until(() => task.IsCompleted);
+        task.GetAwaiter().GetResult();
+    }
+
+    public T Await<T>(Task<T> task)
+    {
+        Await((Task)task);
+        return task.Result;
+    }
+
+    /// <summary>Adds a line to <see cref="Log"/>.</summary>
+    public void Note(string text) => Log.Add($"{Loop.Now:HH:mm:ss.fff} {text}");
+
+    public int Logged(string text) => Log.Count(line => line.Contains(text, StringComparison.Ordinal));
+
+    public void CountEffect(Enum kind) => Effects[$"{kind}"] = Effects.GetValueOrDefault($"{kind}") + 1;
+
+    public void Dispose() => Machines.ForEach(static machine => machine.Meters.Dispose());
+
+    LinkDecision ILinkPolicy.Decide(string from, string to, int size) =>
+        from != to && IsSilent(to) ? LinkDecision.Drop() : Network.Decide(from, to, size);
+
+    bool ILinkPolicy.IsBlocked(string client, string server) => ((ILinkPolicy)Network).IsBlocked(client, server);
+
+    protected static void Require(bool holds, string problem)
+    {
+        if (!holds)
+        {
+            throw new BrokenRuleException(problem);
+        }
+    }
+
+    /// <summary>Returns the options with which a node joins the cluster of a manager.</summary>
+    public static Action<SwarmNodeOptions> Join(SwarmNode manager, string address, NodeRole role)
+    {
+        JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
+        return options =>
+        {
+            options.Cluster.JoinAddress = address;
+            options.Cluster.JoinToken = role == NodeRole.Manager ? tokens.Manager : tokens.Worker;
+        };
+    }
+
+    /// <summary>Adds the options and the workload to a program that starts.</summary>
+    protected virtual void Configure(ISwarmBuilder node, TMachine machine) =>
+        node.Services.Configure<SwarmNodeOptions>(options => options.Addresses.Listen = machine.Endpoint);
+
+    /// <summary>Prepares a new process, before it has any code.</summary>
+    protected virtual void OnBoot(TMachine machine) => machine.Host.IsMeasured = true;
+
+    /// <summary>Tells the workload that a process has ended.</summary>
+    protected virtual void OnKilled(TMachine machine) { }
+
+    /// <summary>Responds to a DNS query of a machine.</summary>
+    protected virtual IPAddress[] Resolve(TMachine machine, string name) => FindMachine(name) is { } found ? [found.Address] : [];
+
+    /// <summary>Checks whether packets are dropped at an address at which nothing listens. Otherwise the connection is refused at once.</summary>
+    protected virtual bool IsSilent(string address) => false;
+
+    protected virtual SwarmManagerOptions CreateManagerOptions() => new();
+
+    protected TMachine? FindMachine(string nameOrAddress) =>
+        Machines.Find(m => m.Name == nameOrAddress || m.Address.ToString() == nameOrAddress);
+
+    protected T Pick<T>(params T[] choices) => choices[Random.Next(choices.Length)];
+
+    /// <summary>Ends the connections that a machine opened before a silent crash. They would keep its former program in memory.</summary>
+    protected void EndOldConnections(TMachine machine) => _connections.Crash(machine.Name);
+
+    /// <summary>Starts a process on a machine, and returns what a node in it depends on.</summary>
+    /// <param name="executors">Creates the executors. Null: the program adds them.</param>
+    /// <param name="identity">Replaces the store of the directory.</param>
+    /// <param name="tasks">Replaces the store of the directory.</param>
+    protected SwarmNodeDependencies Boot(
+        TMachine machine,
+        Func<SimulatedHost, IReadOnlyList<IExecutor>>? executors = null,
+        INodeIdentityStore? identity = null,
+        ITaskStateStore? tasks = null
+    )
+    {
+        Note($"{machine.Name} starts at {machine.Address}");
+        SimulatedHost host = machine.Host = Loop.AddHost(machine.Name, machine.ClockOffset);
+        host.Load.MemoryLimit = machine.MemoryLimit;
+        machine.Meters.Dispose();
+        machine.Meters = new SimulatedMeters();
+        OnBoot(machine);
+        var transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateVital("network")), host.Create("services"))
+        {
+            VitalServices = host.CreateVital("links"),
+        };
+        return new SwarmNodeDependencies
+        {
+            Executors = executors?.Invoke(host) ?? [],
+            Identity = identity ?? machine.Directory.Identity,
+            Tasks = tasks ?? machine.Directory.Tasks,
+            ManagerState = machine.Directory.Manager,
+            Transport = machine.Transport(transport),
+            Network = CreateNetwork(machine),
+            Discovery = machine.Discovery,
+            Issuer = Issuer,
+            Mailboxes = host,
+            Ids = new SeededIdGenerator(Random.Fork()),
+            Seed = Loop.Seed + (ulong)host.Id,
+            Manager = CreateManagerOptions(),
+            Meters = machine.Meters,
+            Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {machine.Name}: {text}")) : NullLoggerFactory.Instance,
+        };
+    }
+
+    private MachineNetwork CreateNetwork(TMachine machine) =>
+        new()
+        {
+            Resolve = (name, _) => Task.FromResult(Resolve(machine, name)),
+            GetAddresses = () => [machine.Address],
+            HasAddress = address => machine.HidesAddresses ? throw new IOException("no file descriptors") : address.Equals(machine.Address),
+            FindSource = _ => machine.Address,
+            WatchAddresses = changed =>
+            {
+                machine.OnAddressChanged = changed;
+                return static () => { };
+            },
+        };
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Jobs;
+using Swarm.Runtime;
+using Swarm.Store;
+using Swarm.Testing;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+using NodeRole = Swarm.Api.NodeRole;
+
+namespace Swarm.Tests.Hosts;
+
+/// <summary>A workload of jobs, keys and locks that calls the delegates of this class. The hosts have the default options. The first three are managers.</summary>
+internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachine>(seed, keepsLogs: true)
+{
+    /// <summary>Gets or sets the work of the hosts that start from now on.</summary>
+    public Action<ISwarmBuilder> Application { get; set; } =
+        static node => node.AddJobQueue<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+
+    /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
+    public long? MemoryLimit { get; set; }
+
+    public Func<MailRun, Task> OnMail { get; set; } = static _ => Task.CompletedTask;
+
+    public Func<TenantRun, Task> OnTenant { get; set; } = static run => Task.Delay(Timeout.InfiniteTimeSpan, run.Host.Host.Time, run.Stop);
+
+    /// <summary>Gets all attempts that have started.</summary>
+    public List<MailRun> Mails { get; } = [];
+
+    /// <summary>Gets all starts of keys.</summary>
+    public List<TenantRun> Tenants { get; } = [];
+
+    /// <summary>Gets the leader. During an election, it gets any host that runs.</summary>
+    public SimulatedMachine Leader => FindLeader() ?? Machines.First(static m => !m.IsOff);
+
+    public StoreView State => Leader.Node.Manager!.Writer.Committed;
+
+    public ClaimWorld Start(int hosts = 3)
+    {
+        while (Machines.Count < hosts)
+        {
+            AddHost();
+        }
+
+        RunFor(2);
+        return this;
+    }
+
+    public SimulatedMachine AddHost(bool waits = true)
+    {
+        int number = Machines.Count + 1;
+        var host = new SimulatedMachine($"host-{number}", number);
+        Start(host, number == 1 ? null : Join(Leader.Node, Leader.Endpoint, number <= 3 ? NodeRole.Manager : NodeRole.Worker));
+        Machines.Add(host);
+        Await(waits ? host.Started : Task.CompletedTask);
+        return host;
+    }
+
+    /// <summary>Gives the workers the rights of clients, as peers have them.</summary>
+    public ClaimWorld TrustWorkers()
+    {
+        string id = State.All<Api.Objects.Cluster>().Single().Id;
+        Call(0, c =>
+            c.Node.Client.Clusters.UpdateAsync(id, static spec => spec.Annotations.Labels[WorkerClients.Label] = WorkerClients.Full)
+        );
+        return this;
+    }
+
+    public void Stop(SimulatedMachine machine)
+    {
+        Await(BeginStop(machine));
+        Kill(machine);
+    }
+
+    /// <summary>Starts a call in the application of a host.</summary>
+    public Task<T> Begin<T>(int host, Func<Caller, Task<T>> call) =>
+        Machines[host].Host.Create("caller").RunAsync(() => call(new Caller(Machines[host].Program.Services)));
+
+    public T Call<T>(int host, Func<Caller, Task<T>> call) => Await(Begin(host, call));
+
+    public void Call(int host, Func<Caller, Task> call) =>
+        Await(Machines[host].Host.Create("caller").RunAsync(() => call(new Caller(Machines[host].Program.Services))));
+
+    public SwarmException Fails(int host, Func<Caller, Task> call) => Assert.ThrowsAny<SwarmException>(() => Call(host, call));
+
+    /// <summary>Sends any command with the identity of a host.</summary>
+    public void Send(int host, ClaimCommand command) => Call(host, c => c.Runner.CallAsync(command, default));
+
+    /// <summary>Sends an action with an empty body for a claim.</summary>
+    public void Send(int host, ClaimAction action, Claim claim) =>
+        Send(
+            host,
+            WithAction(
+                new ClaimCommand
+                {
+                    Work = claim.Work,
+                    Key = claim.Key,
+                    FencingToken = claim.FencingToken,
+                },
+                action
+            )
+        );
+
+    /// <summary>Copies a command, and gives it an action with an empty body.</summary>
+    public static ClaimCommand WithAction(ClaimCommand target, ClaimAction action)
+    {
+        ClaimCommand command = target.Clone();
+        Google.Protobuf.Reflection.FieldDescriptor field = ClaimCommand.Descriptor.Fields[(int)action];
+        field.Accessor.SetValue(command, field.MessageType.Parser.ParseFrom(Array.Empty<byte>()));
+        return command;
+    }
+
+    public string Enqueue(string id, string? group = null, int host = 0) =>
+        Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;
+
+    public EnqueueResult Enqueue(string to, EnqueueOptions options) =>
+        Call(Machines.IndexOf(Leader), c => c.Jobs.EnqueueAsync(new Mail(to), options));
+
+    public JobInfo Find(string id) => Call(Machines.IndexOf(Leader), c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
+
+    public int Starts(string id) => Mails.Count(run => run.To == id);
+
+    /// <summary>Lets the next hosts run the job of mails with other options, and locks.</summary>
+    public ClaimWorld With(Action<JobQueueOptions> job, Action<IServiceCollection>? services = null)
+    {
+        Application = node =>
+        {
+            node.AddJobQueue<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
+            services?.Invoke(node.Services);
+        };
+        return this;
+    }
+
+    public List<BackupPart> SaveBackup() => Call(0, static async c =>
+        {
+            using AsyncServerStreamingCall<BackupPart> call = new Backup.BackupClient(c.Node.Client.Invoker).Save(new());
+            List<BackupPart> parts = [];
+            while (await call.ResponseStream.MoveNext(default))
+            {
+                parts.Add(call.ResponseStream.Current);
+            }
+
+            return parts;
+        });
+
+    public RestoreResponse Restore(List<BackupPart> parts) => Call(0, async c =>
+        {
+            using AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = new Backup.BackupClient(c.Node.Client.Invoker).Restore();
+            try
+            {
+                await call.RequestStream.WriteAsync(new RestoreRequest { Settings = new RestoreSettings() });
+                foreach (BackupPart part in parts)
+                {
+                    await call.RequestStream.WriteAsync(new RestoreRequest { Part = part });
+                }
+
+                await call.RequestStream.CompleteAsync();
+            }
+            catch (InvalidOperationException)
+            {
+                // The manager has ended the call. The response has the reason.
+            }
+
+            return await call;
+        });
+
+    public Claim[] Claims(string work) =>
+        [.. State.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>().Where(c => c.Work == work)];
+
+    protected override void OnBoot(SimulatedMachine machine)
+    {
+        base.OnBoot(machine);
+        machine.Host.Load.MemoryLimit ??= MemoryLimit;
+    }
+
+    protected override void Configure(ISwarmBuilder node, SimulatedMachine machine)
+    {
+        base.Configure(node, machine);
+        node.Services.AddSingleton(this);
+        Application(node);
+    }
+}
+
+internal sealed record Caller(IServiceProvider Services)
+{
+    public IJobClient Jobs => Services.GetRequiredService<IJobClient>();
+
+    public JobQueues Queues => Services.GetRequiredService<JobQueues>();
+
+    public JobBatches Batches => Services.GetRequiredService<JobBatches>();
+
+    public JobQueue Mails => Queues.GetQueue<Mail>();
+
+    public JobSchedules Schedules => Services.GetRequiredService<JobSchedules>();
+
+    public IKeySet<Tenant> Keys => Services.GetRequiredService<IKeySet<Tenant>>();
+
+    public IClusterLocks Locks => Services.GetRequiredService<IClusterLocks>();
+
+    public ClaimRunner Runner => Services.GetRequiredService<ClaimRunner>();
+
+    public SwarmNode Node => Services.GetRequiredService<SwarmNode>();
+}
+
+internal sealed record Mail(string To);
+
+internal sealed record MailRun(string To, JobAttempt Attempt, SimulatedMachine Host, DateTimeOffset Started, CancellationToken Stop)
+{
+    public Task WorkAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Host.Host.Time, Stop);
+
+    public Task ReturnAsync(string result)
+    {
+        Attempt.SetResultText(result);
+        return Task.CompletedTask;
+    }
+
+    public Caller Caller { get; } = new(Host.Program.Services);
+
+    public Task HangAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Host.Host.Time, CancellationToken.None);
+}
+
+internal sealed record TenantRun(KeyContext Context, SimulatedMachine Host, DateTimeOffset Started, CancellationToken Stop)
+{
+    private readonly SimulatedHost _process = Host.Host;
+
+    public DateTimeOffset? Ended { get; set; }
+
+    public bool IsRunning => Ended is null && !_process.Crashed;
+}
+
+internal sealed class MailHandler(ClaimWorld world, SimulatedMachine host) : IJobHandler<Mail>
+{
+    public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        world.Mails.Add(new MailRun(job.To, attempt, host, world.Loop.Now, cancellationToken));
+        return world.OnMail(world.Mails[^1]);
+    }
+}
+
+internal sealed class Tenant(ClaimWorld world, SimulatedMachine host, KeyContext key) : SimulatedService
+{
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var run = new TenantRun(key, host, world.Loop.Now, stoppingToken);
+        world.Tenants.Add(run);
+        try
+        {
+            await world.OnTenant(run);
+        }
+        finally
+        {
+            run.Ended = world.Loop.Now;
+        }
+    }
+}

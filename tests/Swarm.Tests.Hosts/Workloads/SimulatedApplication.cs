@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Jobs;
+using Swarm.Rpc;
+using Swarm.Runtime;
+
+namespace Swarm.Tests.Hosts;
+
+/// <summary>The program of each simulated host, and what all its copies have really done.</summary>
+internal sealed class SimulatedApplication
+{
+    public const string Network = "inside";
+    public const string Volume = "data";
+    public const string HostName = "shop.example.org.simulated";
+    public const string Job = "report";
+    public const string Scaled = "consumer";
+    public const int LoadPerReplica = 10;
+
+    /// <summary>Gets or sets the number of waiting messages, on which <see cref="Scaled"/> scales.</summary>
+    public int Load { get; set; } = LoadPerReplica;
+
+    /// <summary>Gets the tasks that run, each with its machine.</summary>
+    public List<(string Machine, string TaskId)> Tasks { get; } = [];
+
+    /// <summary>Gets the copies of the leader-only work that run.</summary>
+    public List<(string Machine, long Term)> Leaders { get; } = [];
+
+    /// <summary>Gets the fencing tokens of all copies of the leader-only work.</summary>
+    public List<long> Terms { get; } = [];
+
+    /// <summary>Gets the numbers of the runs of <see cref="Job"/> that have completed.</summary>
+    public SortedSet<ulong> CompletedRuns { get; } = [];
+
+    /// <summary>Gets the planned times for which the job of the application has completed.</summary>
+    public HashSet<DateTimeOffset?> CompletedTimes { get; } = [];
+
+    public void AddTo(ISwarmBuilder node, string machine)
+    {
+        node.Services.AddSingleton(new Place(this, machine));
+        node.Services.AddHostedService<Gateway>();
+        node.AddLeaderOnly<Leader>("leader")
+            .AddSchedule<Invoices>("invoices", "* * * * *")
+            .UseInProcessExecutor(executor => executor.Register(Job, ReportAsync))
+            .DeclareService(ServiceBuilder.ReplicatedBatchJob(Job).Work(Job).RestartOnFailure(maxAttempts: 3).Schedule("* * * * *"))
+            .AddReplicated<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
+            .AddReplicated<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
+            .AddReplicated<Worker>(Scaled)
+            .ScaleOn(Scaled, () => Load, LoadPerReplica);
+    }
+
+    public void Crash(string machine)
+    {
+        Tasks.RemoveAll(t => t.Machine == machine);
+        Leaders.RemoveAll(l => l.Machine == machine);
+    }
+
+    private async Task ReportAsync(InProcessTaskContext task, CancellationToken stop)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(3), task.Time, CancellationToken.None);
+        CompletedRuns.Add(task.Task.JobIteration.Index);
+    }
+
+    private sealed record Place(SimulatedApplication Application, string Machine);
+
+    private sealed class Worker(Place place, InProcessTaskContext task) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            place.Application.Tasks.Add((place.Machine, task.Task.Id));
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken)
+        {
+            place.Application.Tasks.Remove((place.Machine, task.Task.Id));
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class Leader(Place place, LeaderContext term) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            place.Application.Leaders.Add((place.Machine, term.FencingToken));
+            place.Application.Terms.Add(term.FencingToken);
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken)
+        {
+            place.Application.Leaders.Remove((place.Machine, term.FencingToken));
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class Invoices(Place place, TimeProvider time) : IJobHandler<EmptyJob>
+    {
+        public async Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(3), time, cancellationToken);
+            place.Application.CompletedTimes.Add(attempt.PlannedTime);
+        }
+    }
+
+    // The leader requests certificates only while a gateway is connected.
+    private sealed class Gateway(SwarmNode node, TimeProvider time) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            for (int attempt = 0; ; attempt++)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(5), time, stoppingToken);
+                try
+                {
+                    await (node.Manager is null ? Task.CompletedTask : FollowAsync(attempt, stoppingToken));
+                }
+                catch (Exception e) when (e is RpcException or SwarmException)
+                {
+                    // The next attempt follows.
+                }
+            }
+        }
+
+        private async Task FollowAsync(int attempt, CancellationToken stoppingToken)
+        {
+            await using IRpcConnection connection = node.Life.Router.Connect(attempt, isVital: false);
+            using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(connection.Invoker).Follow(
+                new FollowHostsRequest(),
+                cancellationToken: stoppingToken
+            );
+            while (await call.ResponseStream.MoveNext(stoppingToken))
+            {
+                // The rules read the certificates from the cluster state.
+            }
+        }
+    }
+}

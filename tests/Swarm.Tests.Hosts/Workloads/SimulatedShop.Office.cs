@@ -1,0 +1,464 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Jobs;
+using Swarm.Runtime;
+using Swarm.Store;
+
+namespace Swarm.Tests.Hosts;
+
+// The jobs that use limits, partitions, priorities, batches, followers, unique ids, failure handlers and schedules, with a rule for each promise.
+internal sealed partial class SimulatedShop
+{
+    private const int MaxCalls = 3;
+    private const int MaxCallsOfPartition = 2;
+    private const int CallRate = 5;
+    private const int CallRateOfPartition = 3;
+    private const string BigTenant = "big";
+
+    // Each new leader begins a new round.
+    private const int MaxTurnsOfOthers = 4;
+
+    private static readonly TimeSpan CallPeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Never = TimeSpan.FromDays(3_000);
+
+    private readonly List<(JobAttempt Attempt, Branch Branch)> _runningCalls = [];
+    private readonly List<(DateTimeOffset Time, string? Partition)> _callStarts = [];
+    private readonly List<long> _tokensOfBigTenant = [];
+    private readonly HashSet<string> _promised = [];
+    private readonly HashSet<string> _promisedByTheClock = [];
+    private readonly HashSet<string> _done = [];
+    private readonly Dictionary<string, HashSet<string>> _membersOfBatch = [];
+    private readonly HashSet<string> _batchesWithCancelledJob = [];
+    private readonly Dictionary<string, long> _positions = [];
+
+    // Pairs of jobs that become ready at the same time, and the first token of the one with the lower priority.
+    private readonly Dictionary<string, (DateTimeOffset Enqueued, long? LowToken)> _races = [];
+    private DateTimeOffset? _syncRequested;
+    private DateTimeOffset _syncedSince;
+    private (int Count, DateTimeOffset Last) _disturbances;
+
+    private enum StepKind
+    {
+        Member,
+        ParentMember,
+        EndOfBatch,
+        First,
+        Follower,
+        Sync,
+        Planned,
+        Low,
+        High,
+        Cancelled,
+        Committed,
+        RolledBack,
+    }
+
+    /// <summary>Gets or sets whether a clock was set. A job that has ended by a wrong clock can lose its retention.</summary>
+    public bool WasClockSet { get; set; }
+
+    private bool IsForgottenEarly(Exception error) =>
+        WasClockSet && error is SwarmException { Code: SwarmErrorCode.NotFound or SwarmErrorCode.FailedPrecondition };
+
+    private static void AddOffice(ISwarmBuilder node)
+    {
+        node.AddJobQueue<Call, CallHandler>(static queue =>
+            {
+                queue.Limits.Total = MaxCalls;
+                queue.Limits.PerPartition = MaxCallsOfPartition;
+                queue.Limits.Rate = new JobRate(CallRate, CallPeriod);
+                queue.Limits.RatePerPartition = new JobRate(CallRateOfPartition, CallPeriod);
+            })
+            .AddJobFailureHandler<Call, FailedCallHandler>()
+            .AddJobQueue<Step, StepHandler>(static queue => queue.Retry.Delays = [TimeSpan.FromSeconds(1)])
+            .AddJobMiddleware<Signature>();
+        node.Services.AddHostedService<Clerk>();
+    }
+
+    private string? FindOfficeProblem(StoreView state)
+    {
+        // A job that was beside three crashes fails, and so does what waits for it. The rule for orders checks that this has a reason.
+        if (
+            ListClaims("queue/step/")
+                .Concat(ListClaims("queue/call.failed/"))
+                .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.Deaths > 0)
+        )
+        {
+            return null;
+        }
+
+        if (_promised.Concat(WasClockSet ? [] : _promisedByTheClock).Except(_done).FirstOrDefault() is { } missing)
+        {
+            return $"the job {missing} has not run: {ListClaims("queue/").FirstOrDefault(job => job.Key == missing)}";
+        }
+
+        return _syncRequested > _syncedSince ? $"no sync has begun after the request at {_syncRequested:HH:mm:ss.fff}" : null;
+
+        IEnumerable<Claim> ListClaims(string prefix) =>
+            state.ResourcesByKind(ClaimRecords.ClaimKind, prefix).Select(ClaimRecords.ReadClaim).OfType<Claim>();
+    }
+
+    // A job can lose its turn to a host that has stopped or has lost its lease, until the leader notices this.
+    private bool IsCalmSince(DateTimeOffset time)
+    {
+        int count =
+            _allRunners.Sum(static runner => runner.LostLeases)
+            + _stops.Count(static stop => stop.Key.Crashed || stop.Value.IsCancellationRequested);
+        _disturbances = count == _disturbances.Count ? _disturbances : (count, loop.Now);
+        return time - _disturbances.Last > 2 * ClaimLimits.MaxLeaseDuration;
+    }
+
+    private void OnCallStarted(Call call, JobAttempt attempt, Branch branch)
+    {
+        _runningCalls.RemoveAll(static other => other.Branch.Host.Crashed);
+        _runningCalls.Add((attempt, branch));
+        List<JobAttempt> holders = [.. _runningCalls.Select(static other => other.Attempt).Where(static other => other.IsHeld)];
+        Require(holders.Count <= MaxCalls, $"{holders.Count} calls run");
+        Require(
+            holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsOfPartition,
+            $"too many calls of {attempt.Partition} run"
+        );
+
+        _callStarts.RemoveAll(start => start.Time <= loop.Now - CallPeriod);
+        _callStarts.Add((loop.Now, attempt.Partition));
+        Require(_callStarts.Count <= CallRate, $"{_callStarts.Count} calls have started in one period");
+        Require(
+            _callStarts.Count(start => start.Partition == attempt.Partition) <= CallRateOfPartition,
+            $"{attempt.Partition} has exceeded its rate: {string.Join(", ", _callStarts.Select(static start => $"{start.Partition} {start.Time:ss.fff}"))}"
+        );
+
+        // Positions and fencing tokens come from one counter of the leader.
+        if (attempt.Partition == BigTenant)
+        {
+            _tokensOfBigTenant.Add(attempt.FencingToken);
+        }
+        else if (IsCalmSince(call.Enqueued) && attempt is HostedAttempt { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
+        {
+            long enqueuedAt = ((HostedAttempt)attempt).Run!.Claim.Position;
+            int turns = _tokensOfBigTenant.Count(token => enqueuedAt < token && token < attempt.FencingToken);
+            Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
+        }
+    }
+
+    // A job keeps its position in all its attempts. So another position is another job.
+    private void RequireOneJob(string name, JobAttempt attempt)
+    {
+        long position = ((HostedAttempt)attempt).Run!.Claim.Position;
+        Require(_positions.GetValueOrDefault(name, position) == position, $"{name} has added two jobs");
+        _positions[name] = position;
+    }
+
+    private void OnStepStarted(Step step, JobAttempt attempt)
+    {
+        switch (step.Kind)
+        {
+            case StepKind.Follower:
+                Require(_done.Contains(step.Other), $"{attempt.JobId} has started before the end of {step.Other}");
+                break;
+            case StepKind.Low or StepKind.High:
+                OnRaceStarted(step, attempt);
+                break;
+            case StepKind.Cancelled or StepKind.RolledBack:
+                Require(false, $"{attempt.JobId} has started, although it was {step.Kind}");
+                break;
+            case StepKind.Committed:
+                OnCommittedJobStarted(attempt);
+                break;
+            case StepKind.Planned:
+                RequireOneJob($"the time {attempt.PlannedTime:O} of {attempt.ScheduleId}", attempt);
+                break;
+            case StepKind.EndOfBatch:
+                RequireOneJob(attempt.JobId, attempt);
+                HashSet<string> members = _membersOfBatch[attempt.JobId];
+                JobBatchResult result = attempt.BatchResult!;
+                Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} has ended before its jobs");
+                Require(
+                    result.Failed > 0 || result.Succeeded == members.Count,
+                    $"{attempt.JobId} counts {result.Succeeded} of {members.Count} jobs"
+                );
+                Require(
+                    result.Cancelled == (_batchesWithCancelledJob.Contains(attempt.JobId) ? 1 : 0),
+                    $"{attempt.JobId} counts {result.Cancelled} cancelled jobs"
+                );
+                break;
+        }
+    }
+
+    private void OnRaceStarted(Step step, JobAttempt attempt)
+    {
+        Claim claim = ((HostedAttempt)attempt).Run!.Claim;
+        Require(WasClockSet || claim.SinceMs >= step.RunAtMs, $"{attempt.JobId} has started before its time");
+        if (!_races.TryGetValue(step.Other, out (DateTimeOffset Enqueued, long? LowToken) race))
+        {
+            return;
+        }
+
+        if (step.Kind == StepKind.Low)
+        {
+            _races[step.Other] = (race.Enqueued, race.LowToken ?? attempt.FencingToken);
+            return;
+        }
+
+        _races.Remove(step.Other);
+        bool isFirstGrant = IsCalmSince(race.Enqueued) && attempt.Number == 1 && claim.Crashes is null or { LostLeaseIds: [] };
+        Require(
+            WasClockSet || !isFirstGrant || !(race.LowToken < attempt.FencingToken),
+            $"{attempt.JobId} has started after a lower priority"
+        );
+    }
+
+    private sealed record Call(bool Fails, DateTimeOffset Enqueued);
+
+    private sealed record Step(StepKind Kind, string Other = "", long RunAtMs = 0);
+
+    private sealed class Signature(Branch branch) : JobMiddleware
+    {
+        public override Task<EnqueueResult> EnqueueAsync(
+            EnqueueContext context,
+            Func<Task<EnqueueResult>> next,
+            CancellationToken cancellationToken
+        )
+        {
+            context.Headers["signed"] = "yes";
+            return next();
+        }
+
+        public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
+        {
+            branch.Shop.Require(
+                job is not (Call or Step or FailedJob<Call>) || attempt.Headers.ContainsKey("signed"),
+                $"{job} has lost its header"
+            );
+            return next();
+        }
+    }
+
+    private sealed class CallHandler(Branch branch) : IJobHandler<Call>
+    {
+        public async Task HandleAsync(Call job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            branch.Shop.OnCallStarted(job, attempt, branch);
+            try
+            {
+                await branch.WorkAsync(branch.OneIn(3) ? 3 : 0.1, cancellationToken);
+            }
+            finally
+            {
+                branch.Shop._runningCalls.Remove((attempt, branch));
+            }
+
+            if (job.Fails)
+            {
+                throw new PermanentJobException("the number does not exist");
+            }
+
+            branch.Shop._done.Add(attempt.JobId);
+        }
+    }
+
+    private sealed class FailedCallHandler(Branch branch) : IJobHandler<FailedJob<Call>>
+    {
+        public Task HandleAsync(FailedJob<Call> job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            branch.Shop.RequireOneJob($"the failure of {job.Id}", attempt);
+            branch.Shop._done.Add(job.Id);
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class StepHandler(Branch branch, IJobClient jobs) : IJobHandler<Step>
+    {
+        public async Task HandleAsync(Step job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            SimulatedShop shop = branch.Shop;
+            DateTimeOffset started = branch.Host.Loop.Now;
+            shop.OnStepStarted(job, attempt);
+            attempt.ReportProgress(0.5);
+            await branch.WorkAsync(2, cancellationToken);
+            if (job.Kind == StepKind.ParentMember && attempt.Checkpoint.Length == 0)
+            {
+                string child = $"{attempt.JobId}-child";
+                await jobs.EnqueueAsync(new Step(StepKind.Member), new() { Id = child, Batch = attempt.Batch }, cancellationToken);
+                shop._membersOfBatch[attempt.Batch!.Id].Add(child);
+                await attempt.SaveCheckpointAsync("added", cancellationToken);
+                throw new JobDeferredException(branch.UpTo(2));
+            }
+
+            if (attempt.Number == 1 && branch.OneIn(8))
+            {
+                throw new IOException("the printer is busy");
+            }
+
+            shop._done.Add(attempt.JobId);
+            shop._syncedSince = job.Kind == StepKind.Sync && started > shop._syncedSince ? started : shop._syncedSince;
+        }
+    }
+
+    private sealed class Clerk(
+        Branch branch,
+        IJobClient jobs,
+        JobQueues queues,
+        JobBatches batches,
+        JobSchedules schedules,
+        IHostApplicationLifetime lifetime
+    ) : SimulatedService
+    {
+        private readonly SimulatedShop _shop = branch.Shop;
+        private readonly JobQueue _steps = queues.GetQueue<Step>();
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            Func<string, Task>[] actions = [CallAsync, RunBatchAsync, FollowAsync, SyncAsync, ScheduleAsync, RaceAsync, CancelAsync];
+            while (true)
+            {
+                await branch.WorkAsync(9, lifetime.ApplicationStopping);
+                try
+                {
+                    await (
+                        _shop.IsOpen ? actions[_shop._random.Next(actions.Length)]($"office-{++_shop._lastNumber}") : Task.CompletedTask
+                    );
+                }
+                catch (Exception e)
+                {
+                    _shop.Require(IsUsual(e) || _shop.IsForgottenEarly(e), $"the clerk got {e}");
+                }
+            }
+        }
+
+        private async Task CallAsync(string id)
+        {
+            string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"{id}-{number}")];
+            var options = new Queue<EnqueueOptions>(
+                ids.Select(each => new EnqueueOptions { Id = each, Partition = each == ids[^1] ? id : BigTenant })
+            );
+            Call[] calls = [.. ids.Select(_ => new Call(Fails: branch.OneIn(10), branch.Host.Loop.Now))];
+            IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(calls, _ => options.Dequeue());
+            _shop.Require(
+                results.All(static result => result.Outcome == EnqueueOutcome.Added),
+                $"a repeated call has changed the outcome of {id}"
+            );
+            _shop._promised.UnionWith(ids);
+        }
+
+        private async Task RunBatchAsync(string id)
+        {
+            HashSet<string> members = _shop._membersOfBatch[id] = [];
+            EnqueueResult batch = await batches.StartAsync(new Step(StepKind.EndOfBatch), new() { Id = id });
+            for (int number = _shop._random.Next(3); number > 0; number--)
+            {
+                var member = new Step(branch.OneIn(2) ? StepKind.ParentMember : StepKind.Member);
+                members.Add((await jobs.EnqueueAsync(member, new() { Id = $"{id}-{number}", Batch = batch })).Id);
+            }
+
+            if (branch.OneIn(2))
+            {
+                await CancelMemberAsync(batch);
+            }
+
+            await batches.CloseAsync(batch);
+            _shop._promised.Add(id);
+        }
+
+        private async Task CancelMemberAsync(EnqueueResult batch)
+        {
+            string id = $"{batch.Id}-late";
+            bool isRetried = branch.OneIn(2);
+            var job = new Step(isRetried ? StepKind.Member : StepKind.Cancelled);
+            await jobs.EnqueueAsync(
+                job,
+                new()
+                {
+                    Id = id,
+                    Batch = batch,
+                    RunAt = branch.Host.Loop.Now + Never,
+                }
+            );
+            await _steps.CancelAsync(id);
+            if (isRetried)
+            {
+                _shop._membersOfBatch[batch.Id].Add(id);
+                await _steps.RetryAsync(id);
+            }
+            else
+            {
+                _shop._batchesWithCancelledJob.Add(batch.Id);
+            }
+        }
+
+        private async Task CancelAsync(string id)
+        {
+            bool isRetried = branch.OneIn(2);
+            var options = new EnqueueOptions { Id = $"{id}-first", RunAt = branch.Host.Loop.Now + Never };
+            EnqueueResult first = await jobs.EnqueueAsync(new Step(isRetried ? StepKind.First : StepKind.Cancelled), options);
+            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { Id = id, After = first });
+            await _steps.CancelAsync(first.Id);
+            await Task.Delay(branch.UpTo(2), branch.Host.Time);
+            if (isRetried)
+            {
+                await _steps.RetryAsync(first.Id);
+                _shop._promised.Add(first.Id);
+                if (await _steps.FindAsync(id) is { State: JobState.Cancelled })
+                {
+                    await _steps.RetryAsync(id);
+                    _shop._promised.Add(id);
+                }
+            }
+        }
+
+        private async Task RaceAsync(string id)
+        {
+            DateTimeOffset enqueued = branch.Host.Loop.Now;
+            DateTimeOffset time = enqueued.AddSeconds(5);
+            Step[] pair = [new(StepKind.Low, id, time.ToUnixTimeMilliseconds()), new(StepKind.High, id, time.ToUnixTimeMilliseconds())];
+            IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(pair, step => new()
+                {
+                    Id = $"{id}-{step.Kind}",
+                    RunAt = time,
+                    Priority = step.Kind == StepKind.Low ? JobPriority.Low : JobPriority.High,
+                });
+            _shop._promisedByTheClock.UnionWith(results.Select(static result => result.Id));
+
+            // The clock of the leader decides whether both were stored before their time.
+            if (await _steps.FindAsync(results[0].Id) is { WaitReason: JobWaitReason.Delay })
+            {
+                _shop._races[id] = (enqueued, null);
+            }
+        }
+
+        private async Task FollowAsync(string id)
+        {
+            EnqueueResult first = await jobs.EnqueueAsync(new Step(StepKind.First), new() { Id = branch.OneIn(2) ? $"{id}-first" : null });
+            await Task.Delay(branch.UpTo(2), branch.Host.Time);
+            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { Id = id, After = first });
+            _shop._promised.Add(id);
+        }
+
+        private async Task SyncAsync(string id)
+        {
+            DateTimeOffset requested = branch.Host.Loop.Now;
+            ExistingJob rule = branch.OneIn(2) ? ExistingJob.Replace : ExistingJob.KeepWhileWaiting;
+            await jobs.EnqueueAsync(
+                new Step(StepKind.Sync),
+                new()
+                {
+                    Id = "sync",
+                    IfExists = rule,
+                    Delay = branch.UpTo(1),
+                }
+            );
+            _shop._syncRequested = requested > _shop._syncRequested.GetValueOrDefault() ? requested : _shop._syncRequested;
+        }
+
+        private Task ScheduleAsync(string id) =>
+            branch.OneIn(2)
+                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = CronOverlap.Allow })
+                : schedules.SetAsync(
+                    "interval",
+                    "@every 25s",
+                    new Step(StepKind.Planned),
+                    new() { Missed = MissedTimes.RunAll, MaxMissed = 3 }
+                );
+    }
+}

@@ -1,0 +1,564 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Jobs;
+using Swarm.Runtime;
+using Swarm.Store;
+using Swarm.Testing;
+
+namespace Swarm.Tests.Hosts;
+
+/// <summary>An application with jobs, keys and a lock. It records what its hosts really do, and checks what claims promise.</summary>
+internal sealed partial class SimulatedShop(SimulationLoop loop)
+{
+    private const int Shards = 5;
+
+    // Work needs this time to end after its stop request, or after the end of a pause.
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan DeviceStartCost = TimeSpan.FromMilliseconds(10);
+
+    private readonly SeededRandom _random = loop.ForkRandom();
+    private readonly DateTimeOffset _created = loop.Now;
+    private readonly List<Holder> _holders = [];
+    private readonly Dictionary<string, SortedSet<long>> _tokens = [];
+    private readonly Dictionary<string, int> _lastOfGroup = [];
+    private readonly Dictionary<string, int> _checkpoints = [];
+    private readonly Dictionary<string, bool> _tenants = [];
+    private readonly Dictionary<string, DateTimeOffset> _shardEnds = [];
+    private readonly HashSet<string> _accepted = [];
+    private readonly HashSet<string> _completed = [];
+    private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
+    private readonly List<ClaimRunner> _allRunners = [];
+    private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
+    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfJob = [];
+    private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
+    private readonly HashSet<string> _explainedDeaths = [];
+    private readonly Dictionary<string, SimulatedHost> _processes = [];
+    private readonly List<(SimulatedHost Host, string JobId)> _waits = [];
+    private StoreView? _noted;
+    private DateTimeOffset _openUntil;
+    private int _lastNumber;
+
+    /// <summary>Gets the first broken rule of those that hold at all times.</summary>
+    public string? Violation { get; private set; }
+
+    public int Completed => _completed.Count;
+
+    /// <summary>Gets the number of devices that run. The start of each of them costs CPU time.</summary>
+    public int Devices =>
+        _holders.Count(static h => h.Name.StartsWith("key/d/", StringComparison.Ordinal) && !h.Stop.IsCancellationRequested);
+
+    /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
+    public TimeSpan LongestGap { get; private set; }
+
+    /// <summary>Gets the number of calls that have failed on hosts that are in service.</summary>
+    public int FailedCalls { get; private set; }
+
+    /// <summary>Gets or sets the function that checks whether the platform sends jobs to a host.</summary>
+    public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
+
+    /// <summary>Gets or sets whether no node is removed while its process lives. A removal counts as a death.</summary>
+    public bool NodesStay { get; set; }
+
+    /// <summary>Gets or sets the action that ends the process of a host, for a job that does this.</summary>
+    public Action<SimulatedHost> Crash { get; set; } = static _ => { };
+
+    /// <summary>Gets the number of starts of reports.</summary>
+    public int Reports { get; private set; }
+
+    public bool IsOpen => loop.Now < _openUntil;
+
+    /// <summary>Lets customers come for some time.</summary>
+    public void Open() => _openUntil = loop.Now + TimeSpan.FromSeconds(40);
+
+    /// <summary>Gets whether the process that held a lease was really killed.</summary>
+    public bool HasDied(string leaseId) =>
+        _processes.TryGetValue(leaseId[..leaseId.LastIndexOf('x')], out SimulatedHost? host) && HasDied(host);
+
+    public void Close() => _openUntil = default;
+
+    public void AddTo(ISwarmBuilder node)
+    {
+        node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
+        node.AddJobQueue<Order, OrderHandler>(static queue => (queue.Retry.Delay, queue.Retry.MaxRetries) = (TimeSpan.FromSeconds(1), 3))
+            .AddJobQueue<Report, ReportHandler>(static queue => queue.Retention = TimeSpan.FromSeconds(1))
+            .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
+            .AddKeyedWork<Tenant>("tenant")
+            .AddKeyedWork<Device>("d")
+            .AddLocks();
+        node.Services.AddHostedService<Customers>();
+        AddOffice(node);
+    }
+
+    /// <summary>Finds the process that is running a claim.</summary>
+    public SimulatedHost? FindHolder(string id) => _holders.FindLast(h => h.Name == id && !h.Host.Crashed)?.Host;
+
+    /// <summary>Sets the number of devices.</summary>
+    public static Task SetDevicesAsync(IServiceProvider host, int count) =>
+        host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
+
+    /// <summary>Enqueues a job that works for some time, and then perhaps ends its process.</summary>
+    public static Task<EnqueueResult> EnqueueReportAsync(
+        IServiceProvider host,
+        string id,
+        TimeSpan time,
+        bool crashes,
+        TimeSpan delay = default,
+        int bytes = 0
+    ) =>
+        host.GetRequiredService<IJobClient>()
+            .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
+
+    /// <summary>Places a few orders now, so that a fault catches a call in flight.</summary>
+    public async Task OrderWithoutIdsAsync(IServiceProvider host)
+    {
+        Order[] orders = [.. Enumerable.Range(_lastNumber + 1, 3).Select(static number => new Order($"order-{number}", number))];
+        _lastNumber += orders.Length;
+        try
+        {
+            IReadOnlyList<EnqueueResult> results = await host.GetRequiredService<IJobClient>().EnqueueManyAsync(orders);
+            _accepted.UnionWith(results.Select(static result => result.Id));
+        }
+        catch (Exception e)
+        {
+            Require(IsUsual(e), $"a customer got {e}");
+        }
+    }
+
+    public static Task DeleteReportAsync(IServiceProvider host, string id) =>
+        host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
+
+    /// <summary>Notes which processes have orders. The leader can give one to a process that has just died, and cannot know that it never ran.</summary>
+    public void NoteHolders(StoreView state)
+    {
+        if (state == _noted)
+        {
+            return;
+        }
+
+        _noted = state;
+        string[] endless = ["key/shard/", "leader/"];
+        foreach (Api.Objects.Resource resource in endless.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
+        {
+            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxDeaths)
+            {
+                _explainedDeaths.UnionWith([.. claim.Crashes.DeadLeaseIds, .. claim.Crashes.LostLeaseIds]);
+            }
+        }
+
+        foreach (
+            Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
+        )
+        {
+            // A lease can get an order and end between two calls.
+            foreach (string leaseId in (order.Crashes?.LostLeaseIds ?? []).Append(order.LeaseId))
+            {
+                if (ClaimRecords.FindLease(state, leaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
+                {
+                    _hostsOfJob.TryAdd(order.Key, []);
+                    _hostsOfJob[order.Key].Add(host);
+                }
+            }
+        }
+    }
+
+    /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
+    public string? FindProblem(StoreView state)
+    {
+        Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
+        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "queue/order", State: Claim.Types.State.Failed });
+        if (Array.Find(failed, c => _hostsOfJob.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
+        {
+            return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
+        }
+
+        IEnumerable<string> givenUp = failed.Select(static c => c.Key);
+        if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
+        {
+            return $"the accepted job {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
+        }
+
+        if (
+            Array.Find(claims, static c =>
+                c is { Work: ClaimIds.Locks } or { Work: "queue/order" or "queue/report", State: <= Claim.Types.State.Running }
+            ) is
+            { } open
+        )
+        {
+            return $"this claim does not end: {open}";
+        }
+
+        if ((FindOfficeProblem(state) ?? FindHistoryProblem(state, claims)) is { } problem)
+        {
+            return problem;
+        }
+
+        if (_waits.Find(static wait => !wait.Host.Crashed) is { Host: not null } endless)
+        {
+            return $"a caller on {endless.Host.Name} still waits for the job {endless.JobId}, which has ended";
+        }
+
+        string[] stored = [.. claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).Select(ClaimIds.Of)];
+        string[] running = [.. _holders.Where(static h => !h.Host.Crashed).Select(static h => h.Name).Order(StringComparer.Ordinal)];
+        if (stored.Length < Shards || !stored.SequenceEqual(running))
+        {
+            return $"the keys are {string.Join(", ", stored)}, but these run: {string.Join(", ", running)}";
+        }
+
+        if (claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).FirstOrDefault(key => !IsFoundByAll(key)) is { } hidden)
+        {
+            return $"a host would send or accept requests for this key at the wrong place: {hidden}";
+        }
+
+        string? wrong = _tenants.Keys.FirstOrDefault(tenant => _tenants[tenant] != stored.Contains($"key/tenant/{tenant}"));
+        return wrong is null ? null : $"the last confirmed change of the tenant {wrong} is lost";
+    }
+
+    // A fault can fill the memory of the cluster.
+    private static bool IsUsual(Exception error) =>
+        error is SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.ResourceExhausted } or OperationCanceledException;
+
+    private string? FindHistoryProblem(StoreView state, Claim[] claims)
+    {
+        long bytes = state.ResourcesByKind(HistoryRecords.Kind).Sum(ClaimRecords.GetSize);
+        if (bytes > state.All<Api.Objects.Node>().Max(static node => MemoryBudget.Of([node]).Bytes) / 10)
+        {
+            return $"the history uses {bytes} bytes";
+        }
+
+        Claim[] succeeded = Array.FindAll(claims, static c => c is { Work: "queue/call", State: Claim.Types.State.Succeeded });
+        if (
+            Array.Find(succeeded, static c => c.Job.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is
+            { } unknown
+        )
+        {
+            return $"this job does not know its last attempt: {unknown}";
+        }
+
+        // Calls stay for an hour. Until then, the history counts each of them exactly once.
+        var sums = new PeriodSums(byHour: true, ClaimLimits.MaxHistoryHours, loop.Now.ToUnixTimeMilliseconds());
+        long start = sums.KnownSinceMs;
+        (JobPeriod total, long knownSince) = sums.Add(state, ClaimRecords.FindWork(state, "queue/call") ?? new() { Work = "queue/call" });
+        bool isRight =
+            loop.Now - _created < TimeSpan.FromHours(1) ? total.Succeeded == succeeded.Length : total.Succeeded >= succeeded.Length;
+        return isRight || WasClockSet || knownSince > start ? null : $"the history counts {total.Succeeded} of {succeeded.Length} calls";
+    }
+
+    private bool IsFoundByAll(Claim key)
+    {
+        string id = ClaimIds.Of(key);
+        _runners.RemoveAll(static r => r.Host.Crashed);
+        return _runners.TrueForAll(r => r.Runner.Owners.Find(id)?.NodeId == key.NodeId)
+            && _runners.Count(r => r.Runner.LocalKeys.Find(id) is not null) == 1;
+    }
+
+    private bool HasDied(SimulatedHost host) => host.Crashed && !_stops.GetValueOrDefault(host).IsCancellationRequested;
+
+    private void OnAttempt(SimulatedHost host, JobAttempt attempt)
+    {
+        ClaimRun run = ((HostedAttempt)attempt).Run!;
+        _hostsOfJob.TryAdd(attempt.JobId, []);
+        _hostsOfJob[attempt.JobId].Add(host);
+        CrashRecord crashes = run.Claim.Crashes ?? new();
+        Require(!NodesStay || crashes.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
+        if (crashes.DeadLeaseIds.Count > 0)
+        {
+            _suspects.RemoveAll(other =>
+                other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.Crashes.DeadLeaseIds)
+            );
+            bool isAlone = !_suspects.Exists(other =>
+                other.Host == host && Math.Max(other.Run.Claim.Crashes.DeadLeaseIds.Count, crashes.DeadLeaseIds.Count) > 1
+            );
+            Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
+            _suspects.Add((host, run));
+        }
+    }
+
+    private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
+
+    // Work that waits for a thread cannot end.
+    private bool WasBusy(SimulatedHost host) => host.Load.IsPoolWaiting || loop.Now - host.Load.LastPoolWait <= StopTime;
+
+    private void Require(bool holds, string problem)
+    {
+        if (!holds)
+        {
+            Violation ??= $"{loop.Now:HH:mm:ss.fff} {problem}";
+        }
+    }
+
+    private Holder Enter(string name, long token, SimulatedHost host, Func<bool> isHeld, CancellationToken stop)
+    {
+        _tokens.TryAdd(name, []);
+        Require(_tokens[name].Add(token), $"{name} has started twice with the token {token}");
+        var holder = new Holder(this, name, host, IsNewest: token == _tokens[name].Max, isHeld, stop);
+        Require(holder.IsNewest || !isHeld(), $"{name} is held on {host.Name} with the old token {token}");
+        Require(
+            holder.IsNewest || WasPaused(host) || stop.IsCancellationRequested,
+            $"{name} has started on {host.Name} with the old token {token}"
+        );
+        foreach (Holder other in _holders.Where(h => holder.IsNewest && h.Name == name && !h.Host.Crashed))
+        {
+            string started = $"{name} has started on {host.Name}, but {other.Host.Name}";
+            Require(!other.IsHeld(), $"{started} believes that it still holds it");
+            Require(other.Stop.IsCancellationRequested || WasPaused(other.Host), $"{started} has not cancelled its token");
+            Require(WasPaused(other.Host) || WasBusy(other.Host), $"{started} still runs it");
+        }
+
+        if (_shardEnds.Remove(name, out DateTimeOffset end) && loop.Now - end > LongestGap)
+        {
+            LongestGap = loop.Now - end;
+        }
+
+        _holders.Add(holder);
+        return holder;
+    }
+
+    private void Leave(Holder holder)
+    {
+        _holders.Remove(holder);
+        if (holder.Name.StartsWith("key/shard/", StringComparison.Ordinal))
+        {
+            _shardEnds[holder.Name] = loop.Now;
+        }
+    }
+
+    private sealed record Order(string Group, int Number);
+
+    private sealed record Report(TimeSpan Time, bool Crashes, string Text);
+
+    private sealed record Holder(
+        SimulatedShop Shop,
+        string Name,
+        SimulatedHost Host,
+        bool IsNewest,
+        Func<bool> IsHeld,
+        CancellationToken Stop
+    ) : IDisposable
+    {
+        public void Dispose() => Shop.Leave(this);
+    }
+
+    private sealed record Branch(SimulatedShop Shop, SimulatedHost Host)
+    {
+        public Holder Enter(string name, long token, Func<bool> isHeld, CancellationToken stop) =>
+            Shop.Enter(name, token, Host, isHeld, stop);
+
+        public bool OneIn(int count) => Shop._random.Next(count) == 0;
+
+        public TimeSpan UpTo(double seconds) => Shop._random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
+
+        public async Task WorkAsync(double maxSeconds, CancellationToken stop)
+        {
+            try
+            {
+                await Task.Delay(UpTo(maxSeconds), Host.Time, stop);
+            }
+            catch (OperationCanceledException)
+            {
+                await Task.Delay(UpTo(StopTime.TotalSeconds), Host.Time, CancellationToken.None);
+                throw;
+            }
+        }
+    }
+
+    private sealed class OrderHandler(Branch branch) : IJobHandler<Order>
+    {
+        public async Task HandleAsync(Order job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            SimulatedShop shop = branch.Shop;
+            using Holder holder = branch.Enter(job.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            shop.OnAttempt(branch.Host, attempt);
+
+            // Customers never retry, so a second job can only come from the host's own resend.
+            shop.RequireOneJob($"the call for order {job.Number}", attempt);
+            if (holder.IsNewest)
+            {
+                shop.Require(job.Number >= shop._lastOfGroup.GetValueOrDefault(job.Group), $"{job} runs after a later job");
+                shop._lastOfGroup[job.Group] = job.Number;
+            }
+
+            // The others complete at once, so they can be gone before their caller has a response.
+            if (job.Number % 3 > 0)
+            {
+                await branch.WorkAsync(branch.OneIn(7) ? 30 : 2, cancellationToken);
+            }
+
+            if (attempt.Number < 3 && branch.OneIn(5))
+            {
+                throw new IOException("the mail server is busy");
+            }
+
+            shop._completed.Add(attempt.JobId);
+        }
+    }
+
+    private sealed class ReportHandler(Branch branch) : IJobHandler<Report>
+    {
+        public async Task HandleAsync(Report job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            using Holder holder = branch.Enter(attempt.JobId, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            branch.Shop.OnAttempt(branch.Host, attempt);
+            branch.Shop.Reports++;
+            await Task.Delay(job.Time, branch.Host.Time, cancellationToken);
+            if (job.Crashes)
+            {
+                CrashRecord crashes = ((HostedAttempt)attempt).Run!.Claim.Crashes ?? new();
+                string[] lost = [.. crashes.DeadLeaseIds, .. crashes.LostLeaseIds];
+                branch.Shop._explainedDeaths.UnionWith(lost.Length + 1 == ClaimLimits.MaxDeaths ? lost : []);
+                branch.Shop.Crash(branch.Host);
+                await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
+            }
+        }
+    }
+
+    private sealed class Shard(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            SimulatedShop shop = branch.Shop;
+            using Holder holder = branch.Enter($"key/shard/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
+            int position = int.Parse("0" + key.Checkpoint, CultureInfo.InvariantCulture);
+            shop.Require(
+                !holder.IsNewest || position >= shop._checkpoints.GetValueOrDefault(key.Key),
+                $"shard {key.Key} has lost a checkpoint"
+            );
+            while (true)
+            {
+                await branch.WorkAsync(30, stoppingToken);
+                if (shop.IsOpen)
+                {
+                    position++;
+                    await key.SaveCheckpointAsync($"{position}", stoppingToken);
+                    shop._checkpoints[key.Key] = Math.Max(position, shop._checkpoints.GetValueOrDefault(key.Key));
+                }
+            }
+        }
+    }
+
+    private sealed class Tenant(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            using Holder holder = branch.Enter($"key/tenant/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
+            do
+            {
+                await branch.WorkAsync(60, stoppingToken);
+            } while (!branch.Shop.IsOpen);
+
+            throw new IOException("the database of the tenant is down");
+        }
+    }
+
+    private sealed class Device(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            branch.Host.Load.Spend(DeviceStartCost);
+            using Holder holder = branch.Enter($"key/d/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
+            await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, stoppingToken);
+        }
+    }
+
+    private sealed class Customers(
+        Branch branch,
+        IJobClient jobs,
+        JobQueues queues,
+        IKeySet<Tenant> tenants,
+        IClusterLocks locks,
+        ClaimRunner runner,
+        IHostApplicationLifetime lifetime
+    ) : SimulatedService
+    {
+        private readonly SimulatedShop _shop = branch.Shop;
+        private readonly string _group = $"group-{++branch.Shop._lastNumber}";
+        private int _failures;
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            _shop._runners.Add((branch.Host, runner));
+            _shop._allRunners.Add(runner);
+            _shop._processes[runner.ProcessId] = branch.Host;
+            _shop._stops.Add(branch.Host, lifetime.ApplicationStopping);
+            Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];
+            while (true)
+            {
+                await branch.WorkAsync(4, lifetime.ApplicationStopping);
+                bool isInService = _shop.IsInService(branch.Host);
+                try
+                {
+                    await (_shop.IsOpen ? actions[_shop._random.Next(actions.Length)]() : Task.CompletedTask);
+                }
+                catch (Exception e)
+                {
+                    _shop.Require(IsUsual(e), $"a customer got {e}");
+
+                    // The outcome is unknown. So a later job of the group would have no defined order.
+                    _failures++;
+                    _shop.FailedCalls += isInService && _shop.IsInService(branch.Host) ? 1 : 0;
+                }
+            }
+        }
+
+        private async Task OrderAsync()
+        {
+            int number = ++_shop._lastNumber;
+            string? group = branch.OneIn(2) ? $"{_group}-{_failures}" : null;
+            var options = new EnqueueOptions
+            {
+                Id = branch.OneIn(2) ? $"order-{number}" : null,
+                Group = group,
+                Delay = branch.UpTo(branch.OneIn(4) ? 10 : 0),
+            };
+            _shop._accepted.Add((await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options)).Id);
+            if (options.Id is { } id)
+            {
+                _ = WaitAsync(id);
+            }
+        }
+
+        private async Task WaitAsync(string id)
+        {
+            _shop._waits.Add((branch.Host, id));
+            try
+            {
+                await queues.GetQueue<Order>().WaitAsync(id, lifetime.ApplicationStopping);
+                _shop.Require(_shop._completed.Contains(id), $"the wait for {id} has ended before the job");
+            }
+            catch (Exception e)
+            {
+                // FindProblem checks whether the job has failed with good reason.
+                bool isExpected =
+                    e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException or JobFailedException;
+                _shop.Require(isExpected || (_shop.IsForgottenEarly(e) && _shop._completed.Contains(id)), $"a customer who waited got {e}");
+            }
+            finally
+            {
+                _shop._waits.Remove((branch.Host, id));
+            }
+        }
+
+        private async Task ChangeTenantAsync()
+        {
+            string tenant = $"{_group}-{_failures}";
+            _shop._tenants.Remove(tenant, out bool exists);
+            await (exists ? tenants.RemoveAsync(tenant) : tenants.AddAsync(tenant));
+            _shop._tenants[tenant] = !exists;
+        }
+
+        private async Task ImportAsync()
+        {
+            await using IClusterLock? held = await locks.TryAcquireAsync("import", branch.UpTo(branch.OneIn(3) ? 0 : 15));
+            if (held is not null)
+            {
+                using Holder holder = branch.Enter("import", held.FencingToken, () => held.IsHeld, held.Lost);
+                await branch.WorkAsync(branch.OneIn(5) ? 15 : 1, held.Lost);
+            }
+        }
+    }
+}
