@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent.Internal;
 using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -122,7 +123,10 @@ internal sealed class LoadMeter(
         var value = new LoadValue { Source = ScalingTarget.MetricPrefix + name };
         load.Values.Add(value);
         using var limit = new CancellationTokenSource(ReadTimeout, time);
-        CancellationToken token = limit.Token;
+
+        // Only a timeout runs the callbacks, and that is already reported as the metric's error.
+        using var guard = new CancellationGuard(static _ => { }, limit.Token);
+        CancellationToken token = guard.Token;
         try
         {
             // A function that hangs gets no more calls.

@@ -51,6 +51,33 @@ public sealed class MetricsEndpointTests
         );
 
     [Fact]
+    public async Task Measure_CancellationCallbackThrows_ReportsTheTimeout()
+    {
+        var time = new FakeTimeProvider();
+        Mailbox mailbox = new ThreadPoolMailboxFactory(time).Create("agent");
+        var registered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var metric = new ApplicationMetric("depth", token =>
+        {
+            token.Register(static () => throw new InvalidOperationException("broken"));
+            registered.SetResult();
+            return new TaskCompletionSource<double>().Task;
+        });
+        var usage = new UsageReporter(new SwarmAgentOptions(), static () => [], mailbox, NullLogger.Instance);
+        var meter = new LoadMeter(
+            new Dictionary<string, (ApplicationMetric, Mailbox)> { ["depth"] = (metric, mailbox) },
+            usage,
+            static () => [],
+            time
+        );
+        Task<List<ServiceLoad>> measured = meter.MeasureAsync([new ScaledService { Metrics = { "depth" } }], CancellationToken.None);
+        await registered.Task.WaitAsync(TestLimits.Hang);
+
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        Assert.StartsWith("no response within", (await measured)[0].Values[0].Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Measure_PageWithTotals_ReportsGaugesRatesAndErrors()
     {
         var time = new FakeTimeProvider();
