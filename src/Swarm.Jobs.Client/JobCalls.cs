@@ -26,13 +26,16 @@ internal static class JobCalls
         {
             throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
-                "the leader has no queues, keyed work or locks, because it is a SwarmKit manager or was built without Swarm.Jobs",
+                "this manager or the leader has no queues, keyed work or locks. Use AddSwarmNode, AddJobs or swarmd on every manager",
                 e
             );
         }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled && cancellationToken.IsCancellationRequested)
+        {
+            throw new OperationCanceledException("The call was canceled.", e, cancellationToken);
+        }
         catch (RpcException e)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             throw RpcErrors.ToSwarmException(e);
         }
     }

@@ -92,9 +92,6 @@ public sealed class SwarmManagerOptions
     /// </summary>
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
-    /// <summary>Gets the features that <see cref="AddFeature"/> has added.</summary>
-    public IReadOnlyList<ManagerFeature> Features => _features;
-
     /// <summary>Gets or sets a replacement for <see cref="SwarmManager.DefaultFeatures"/>, so that a test can remove some.</summary>
     internal IReadOnlyList<ManagerFeature>? EnabledFeatures { get; set; }
 
@@ -146,6 +143,9 @@ public sealed class SwarmManagerOptions
         _ = new FeatureRoles(all);
         _features.Add(feature);
     }
+
+    /// <summary>Gets the features that <see cref="AddFeature"/> has added.</summary>
+    public IReadOnlyList<ManagerFeature> GetFeatures() => [.. _features];
 
     /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
     /// <param name="name">Identifies the reactor in the log and the health check.</param>

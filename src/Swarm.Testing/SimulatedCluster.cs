@@ -9,6 +9,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
@@ -270,6 +271,14 @@ public sealed class SimulatedCluster
         );
         Workload.RegisterOn(executor, node.Name);
         IExecutor[] created = _options.CreateExecutors(node.Name, host.Time);
+        var manager = new SwarmManagerOptions
+        {
+            Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
+            Controllers = _options.Controllers,
+            PlacementPlugins = _options.PlacementPlugins,
+            VolumePlugins = _options.Storage?.CreatePlugins(node.Name),
+        };
+        manager.AddFeature(new JobsFeature());
         node.Node = new SwarmNode(
             new SwarmNodeOptions
             {
@@ -299,13 +308,7 @@ public sealed class SimulatedCluster
                 },
                 // The only manager sends no heartbeats. Fewer ticks make hours of simulated time cheap.
                 Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
-                Manager = new SwarmManagerOptions
-                {
-                    Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
-                    Controllers = _options.Controllers,
-                    PlacementPlugins = _options.PlacementPlugins,
-                    VolumePlugins = _options.Storage?.CreatePlugins(node.Name),
-                },
+                Manager = manager,
                 Agent = new SwarmAgentOptions { VolumePlugins = _options.Storage?.CreatePlugins(node.Name), VolumeDirectory = "/volumes" },
                 Loggers = _loggers,
             }

@@ -6,15 +6,15 @@ using Swarm.Api.Objects;
 namespace Swarm.Api.Tests;
 
 /// <summary>
-/// All descriptors of the assembly, except the interface of storage plugins, which has its own specification. Reflection finds them, so that
+/// All descriptors of Swarm.Api and Swarm.Jobs.Client, except the interface of storage plugins, which has its own specification. Reflection finds them, so that
 /// no new file is missed.
 /// </summary>
 internal static class Contracts
 {
     public static IReadOnlyList<FileDescriptor> Files { get; } =
     [
-        .. typeof(Node)
-            .Assembly.GetTypes()
+        .. new[] { typeof(Node), typeof(Ext.Claim) }
+            .SelectMany(t => t.Assembly.GetTypes())
             .Select(t => t.GetProperty("Descriptor", BindingFlags.Public | BindingFlags.Static, null, typeof(FileDescriptor), [], null))
             .OfType<PropertyInfo>()
             .Select(p => (FileDescriptor)p.GetValue(null)!)

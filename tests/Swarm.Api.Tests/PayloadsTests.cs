@@ -13,8 +13,8 @@ public sealed class PayloadsTests
     {
         IMessage[] messages =
         [
-            .. typeof(Payloads)
-                .Assembly.GetTypes()
+            .. new[] { typeof(Payloads), typeof(Claim) }
+                .SelectMany(t => t.Assembly.GetTypes())
                 .Concat([typeof(StringValue), typeof(BytesValue), typeof(Empty)])
                 .Where(static type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IMessage)))
                 .Select(static type => (IMessage)Activator.CreateInstance(type)!),

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
@@ -28,16 +29,9 @@ internal sealed class LeadingManager : IAsyncDisposable
         var state = new ManagerStateDirectory(_directory);
         var connector = new GrpcConnector(RpcTrust.Mutual(new NodeCredentialsSource(bootstrap.Node)));
         _consensus = ManagerConsensus.CreateCluster(state, bootstrap, "127.0.0.1:4242", connector, mailboxes, seed: 1);
-        Manager = new SwarmManager(
-            new SwarmManagerOptions { AdvertiseAddress = "127.0.0.1:4242", ForceNewCluster = static () => { } },
-            _consensus,
-            bootstrap.Node.NodeId,
-            bootstrap,
-            mailboxes,
-            ids,
-            issuer,
-            seed: 1
-        );
+        var options = new SwarmManagerOptions { AdvertiseAddress = "127.0.0.1:4242", ForceNewCluster = static () => { } };
+        options.AddFeature(new JobsFeature());
+        Manager = new SwarmManager(options, _consensus, bootstrap.Node.NodeId, bootstrap, mailboxes, ids, issuer, seed: 1);
     }
 
     public SwarmManager Manager { get; }

@@ -50,7 +50,12 @@ public sealed class JobPipeline
     {
         return ParsePayload(payload.Span) is { Enqueue.Job: not null } command
             ? _sink.SendAsync(command, cancellationToken)
-            : Task.FromException(new SwarmException(SwarmErrorCode.InvalidArgument, "the outbox payload is corrupt or is not a job"));
+            : Task.FromException(
+                new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    "the outbox payload is corrupt, or was written by an incompatible version. Relay it with that version, or delete it"
+                )
+            );
     }
 
     /// <summary>Creates a client that runs the enqueue middleware, and then sends each job to <paramref name="sink"/>.</summary>

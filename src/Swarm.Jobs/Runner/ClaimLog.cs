@@ -55,7 +55,7 @@ internal static partial class ClaimLog
         EventId = 45,
         Level = LogLevel.Error,
         Message = "keys, jobs, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
-            + "of this version. Upgrade all managers. SwarmKit managers do not support them"
+            + "of this version. Upgrade all managers, and call AddJobs on any that use AddSwarmNodeCore. SwarmKit managers do not support them"
     )]
     public static partial void LeasesUnsupported(ILogger logger);
 

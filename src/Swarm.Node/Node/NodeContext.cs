@@ -25,7 +25,7 @@ internal sealed class NodeContext
         _options = Configured;
         _state = new NodeLifeState { Addresses = UsedAddresses.Of(options), StopsTasks = options.Tasks.StopOnShutdown };
         Dependencies = dependencies;
-        VitalFeatureMethods = [.. dependencies.Manager.Features.SelectMany(static feature => feature.VitalMethods)];
+        VitalFeatureMethods = [.. dependencies.Manager.GetFeatures().SelectMany(static feature => feature.VitalMethods)];
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
         Mailbox = dependencies.Mailboxes.Create("node");
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);

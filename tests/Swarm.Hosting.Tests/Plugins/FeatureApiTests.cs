@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Reconcilers;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -50,7 +51,10 @@ public sealed class FeatureApiTests
     [InlineData("a", "a", "/a.B/C", AllowedCallers.Anyone, "authenticated")]
     public void AddFeature_InvalidDeclaration_IsRejected(string name, string kind, string method, AllowedCallers callers, string problem)
     {
-        var error = Assert.Throws<ArgumentException>(() => new SwarmManagerOptions().AddFeature(new Declared(name, kind, method, callers)));
+        var options = new SwarmManagerOptions();
+        options.AddFeature(new JobsFeature());
+
+        var error = Assert.Throws<ArgumentException>(() => options.AddFeature(new Declared(name, kind, method, callers)));
 
         Assert.Contains(problem, error.Message, StringComparison.Ordinal);
     }

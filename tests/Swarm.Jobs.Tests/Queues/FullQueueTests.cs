@@ -36,7 +36,7 @@ public sealed class FullQueueTests : IDisposable
 
         Assert.Contains("the queue 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         Assert.Contains(
-            ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now),
+            ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now, [new JobsFeature()]),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
         Assert.Equal(

@@ -147,11 +147,11 @@ public sealed class ScheduleTests : IDisposable
             _world.Call(0, static c => c.Node.Client.Work.ResolveAsync("mail")).ScheduleProblem,
             StringComparison.Ordinal
         );
-        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
+        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
         _world.RunFor(20);
 
         Assert.Equal(["00:01:00", "00:01:00", "00:01:00", "00:01:00", "00:02:00"], Times);
-        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now));
+        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()]));
     }
 
     // Hangfire#233

@@ -112,7 +112,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.OnMail = static _ => throw new IOException("no paper");
         Start("1 * * * *").RunFor(70);
         Assert.EndsWith("failed (run 1), because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
-        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
+        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
 
         _world.OnMail = static _ => Task.CompletedTask;
         _world.Call(0, static c => c.Queues.GetQueue("invoices").RetryAsync("2026-01-01T00:01Z"));

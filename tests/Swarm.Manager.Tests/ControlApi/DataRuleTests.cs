@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Jobs;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager.Tests.ControlApi;
@@ -240,7 +241,9 @@ public sealed class DataRuleTests
     [InlineData("swarm.ext.v1.rebalancing", "Swarm.Ext.V1.Rebalancing")]
     public async Task ResourceReserved_Rejected(string kind, string inOtherCase)
     {
-        using ControlHarness harness = await ControlHarness.StartAsync();
+        using ControlHarness harness = await ControlHarness.StartAsync(
+            new() { Features = [.. SwarmManager.DefaultFeatures, new JobsFeature()] }
+        );
         await CreateExtensionAsync(harness, kind);
         Resource stored = await harness.PutAsync(
             new Resource

@@ -29,6 +29,9 @@ public sealed class SwarmManagerTests
             (bootstrap.Node.NodeId, NodeRole.Manager, IssuanceStatus.Types.State.Issued),
             (node.Id, node.Role, node.Certificate.Status.State)
         );
+
+        // The status list is updated in another mailbox, which may not have had its turn yet.
+        world.Loop.RunFor(TimeSpan.Zero);
         ManagerMember self = Assert.Single(world.Manager.ManagerStatuses.Members);
         Assert.Equal((node.Id, ManagerWorld.Address, true), (self.NodeId, self.Addr, self.IsLeader));
     }

@@ -7,6 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Jobs;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
@@ -136,7 +137,12 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
     protected override IPAddress[] Resolve(SimulatedMachine machine, string name) => Dns;
 
     // A change of the root certificate does not wait for nodes that have stopped.
-    protected override SwarmManagerOptions CreateManagerOptions() => new() { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } };
+    protected override SwarmManagerOptions CreateManagerOptions()
+    {
+        var options = new SwarmManagerOptions { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } };
+        options.AddFeature(new JobsFeature());
+        return options;
+    }
 
     private static string Describe(SwarmNode node) =>
         $"{node.NodeId}: {node.Status}, leading {node.Manager?.Writer.IsLeading}, index {node.Manager?.Writer.Committed.Index}, "

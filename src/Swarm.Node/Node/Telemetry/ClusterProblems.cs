@@ -24,7 +24,7 @@ internal static class ClusterProblems
         StoreView state,
         IEnumerable<ManagerMember> managers,
         DateTimeOffset now,
-        params IReadOnlyList<ManagerFeature> features
+        IReadOnlyList<ManagerFeature> features
     ) =>
         state
             .All<Node>()

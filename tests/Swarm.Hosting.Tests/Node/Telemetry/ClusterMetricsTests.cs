@@ -2,6 +2,7 @@
 using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Jobs;
+using Swarm.Manager;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
@@ -102,6 +103,19 @@ public sealed class ClusterMetricsTests : IDisposable
             }
         });
 
+    [Fact]
+    public void Problems_FeatureThrows_NamesIt() =>
+        _world.Run(async () =>
+        {
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
+
+            KeyValuePair<ClusterProblem, int> found = Assert.Single(
+                ClusterProblems.Find(node.Manager!.Writer.Committed, [], default, [new BrokenFeature()])
+            );
+
+            Assert.Equal(new ClusterProblem("feature-failed", "", "broken"), found.Key);
+        });
+
     private static Task Fail(InProcessTaskContext context, CancellationToken stop) =>
         Task.FromException(new InvalidOperationException($"{context.TaskName} is broken"));
 
@@ -127,5 +141,13 @@ public sealed class ClusterMetricsTests : IDisposable
             _world.Machines.Single(m => m.Directory.Identity.Load(null)?.NodeId == node.NodeId).Meters
         );
         return recorder.Read([("swarm.node.id", node.NodeId), .. labels]);
+    }
+
+    private sealed class BrokenFeature : ManagerFeature
+    {
+        public override string Name => "broken";
+
+        public override IEnumerable<(string, string)> FindProblems(Store.IStoreReader state, IEnumerable<ManagerMember> managers) =>
+            throw new InvalidOperationException();
     }
 }
