@@ -444,6 +444,9 @@ public sealed class SwarmManager : IAsyncDisposable
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
+
+        // Controllers, plugins and transactions run here. An async one would outlive its transaction, and stop each leader in turn.
+        store.RejectsAsyncVoid = true;
         var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {
             Logger = logger,

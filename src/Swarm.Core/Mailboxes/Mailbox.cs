@@ -18,6 +18,22 @@ public abstract class Mailbox : SynchronizationContext
     /// <summary>Gets the clock for all times and timers in this mailbox.</summary>
     public abstract TimeProvider Time { get; }
 
+    /// <summary>Gets or sets whether calling an <c>async void</c> method or lambda here throws before it runs. Default: false.</summary>
+    /// <remarks>Set it before running synchronous callbacks from other code: nothing could catch their exceptions after an await.</remarks>
+    public bool RejectsAsyncVoid { get; set; }
+
+    /// <summary>Called by the runtime when an <c>async void</c> method starts.</summary>
+    /// <exception cref="InvalidOperationException"><see cref="RejectsAsyncVoid"/> is set.</exception>
+    public sealed override void OperationStarted()
+    {
+        if (RejectsAsyncVoid)
+        {
+            throw new InvalidOperationException(
+                "This callback must be synchronous, but an async lambda or async void method was used. Do the asynchronous work outside it."
+            );
+        }
+    }
+
     /// <inheritdoc/>
     public abstract override void Post(SendOrPostCallback d, object? state);
 

@@ -240,6 +240,25 @@ public sealed class FeatureApiTests
         void Restore() => target.Await(target.Caller.RunAsync(() => TenantSampleTests.RestoreAsync(target.Leader.Node.Client, backup)));
     }
 
+    [Fact]
+    public void Transaction_AsyncLambda_IsRejectedBeforeItRuns()
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+
+        Exception error = Assert.ThrowsAny<Exception>(() => world.Await(world.Context.SubmitAsync("test", WriteLater)));
+
+        Assert.Contains("must be synchronous", error.Message, StringComparison.Ordinal);
+        world.Add("note");
+        Assert.Null(world.State.Get<Resource>("early"));
+
+        static async void WriteLater(IStoreTransaction tx)
+        {
+            tx.Create(NoteFeature.Create("early"));
+            await Task.Yield();
+            tx.Create(NoteFeature.Create("late"));
+        }
+    }
+
     private static void Fails(StatusCode code, string message, Action call)
     {
         RpcException error = Assert.ThrowsAny<RpcException>(call);
