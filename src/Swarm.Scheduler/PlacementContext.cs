@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -28,6 +29,11 @@ public sealed class PlacementContext
 
     internal IEnumerable<Service> Services => _objects?.GetServices() ?? [];
 
+    /// <summary>Gets an equivalent context that hands out copies instead of stored instances.</summary>
+    internal PlacementContext Isolated => field ??= new(Task.Clone(), _objects) { IsIsolated = true };
+
+    private bool IsIsolated { get; init; }
+
     /// <summary>Gets a label of the task's service, as it was when the task was created.</summary>
     /// <param name="name">The name of the label.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>
@@ -38,12 +44,18 @@ public sealed class PlacementContext
     /// <typeparam name="T">The kind of object. A filter that reads it also needs a <see cref="QueueingHint"/> for this kind.</typeparam>
     /// <returns>The object, or null if it does not exist.</returns>
     public T? Get<T>(string id)
-        where T : class, IStoreObject => _objects?.Get<T>(id);
+        where T : class, IStoreObject => Share(_objects?.Get<T>(id));
 
     /// <summary>Gets the stored object with a name.</summary>
     /// <typeparam name="T">The kind of object. A filter that reads it also needs a <see cref="QueueingHint"/> for this kind.</typeparam>
     /// <param name="name">The name, in any case.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     public T? GetByName<T>(string name)
-        where T : class, IStoreObject => _objects?.GetByName<T>(name);
+        where T : class, IStoreObject => Share(_objects?.GetByName<T>(name));
+
+    internal static T? Copy<T>(T? stored)
+        where T : class, IStoreObject => stored is IDeepCloneable<T> message ? message.Clone() : stored;
+
+    private T? Share<T>(T? stored)
+        where T : class, IStoreObject => IsIsolated ? Copy(stored) : stored;
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
@@ -9,12 +11,14 @@ namespace Swarm.Scheduler;
 internal sealed class PluginSet
 {
     private const int Described = 1;
+    private const int MaxReasonLength = 500;
 
     // The rejection reason of a filter that threw. It is never displayed.
     private const string Threw = "\0";
 
     private readonly Action<string, ClusterTask, Exception>? _onError;
     private readonly IFilterPlugin[] _filters;
+    private readonly bool[] _isFilterIsolated;
     private readonly IReservePlugin[] _reserves;
     private readonly IScorePlugin[] _spreadScores;
     private readonly IScorePlugin[] _binPackScores;
@@ -23,6 +27,7 @@ internal sealed class PluginSet
     {
         _onError = onError;
         _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>()];
+        _isFilterIsolated = Array.ConvertAll(_filters, IsIsolated);
         _reserves = [.. plugins.OfType<IReservePlugin>()];
         _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadScorePlugin)];
         _spreadScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not BinPackPlugin)];
@@ -64,7 +69,10 @@ internal sealed class PluginSet
         bool isUnknown = false;
         for (filter = 0; filter < _filters.Length; filter++)
         {
-            if (_filters[filter].Filter(context, node) is { } reason)
+            string? reason = _isFilterIsolated[filter]
+                ? Truncate(_filters[filter].Filter(context.Isolated, node.Isolate()))
+                : _filters[filter].Filter(context, node);
+            if (reason is not null)
             {
                 if (!DescribedFilter.IsUnknown(context, node, _filters[filter]))
                 {
@@ -87,7 +95,7 @@ internal sealed class PluginSet
     {
         try
         {
-            int score = plugin.Score(context, node);
+            int score = IsIsolated(plugin) ? plugin.Score(context.Isolated, node.Isolate()) : plugin.Score(context, node);
             return score is >= 0 and <= IScorePlugin.MaxScore
                 ? score
                 : throw new InvalidOperationException(
@@ -105,7 +113,7 @@ internal sealed class PluginSet
     {
         try
         {
-            return group.CanBeRejectedBy(NameOf(plugin)) && hint.CanHelp(group.First!, old, now);
+            return group.CanBeRejectedBy(NameOf(plugin)) && hint.CanHelp(group.First!, old, now, IsIsolated(plugin));
         }
         catch (Exception e) when (TryReport(plugin, group.First!, e))
         {
@@ -122,7 +130,14 @@ internal sealed class PluginSet
         {
             try
             {
-                IReadOnlyList<GenericResource> more = plugin.Reserve(context, node) ?? throw NullReservation(plugin);
+                IReadOnlyList<GenericResource> more = IsIsolated(plugin)
+                    ? plugin.Reserve(context.Isolated, node.Isolate())
+                    : plugin.Reserve(context, node);
+                if (more is null)
+                {
+                    throw NullReservation(plugin);
+                }
+
                 for (int i = 0; i < more.Count; i++)
                 {
                     (reservations ??= []).Add(more[i] ?? throw NullReservation(plugin));
@@ -177,7 +192,7 @@ internal sealed class PluginSet
     {
         try
         {
-            return filter.Explain(context, reason, nodes);
+            return IsIsolated(filter) ? Truncate(filter.Explain(context.Isolated, reason, nodes)) : filter.Explain(context, reason, nodes);
         }
         catch (Exception e) when (TryReport(filter, context.Task, e))
         {
@@ -188,7 +203,7 @@ internal sealed class PluginSet
     // Returns false if the exception must reach the caller.
     private bool TryReport(IPlacementPlugin plugin, ClusterTask task, Exception error)
     {
-        if (_onError is null || plugin.GetType().Assembly == typeof(PluginSet).Assembly)
+        if (!IsIsolated(plugin))
         {
             return false;
         }
@@ -196,6 +211,14 @@ internal sealed class PluginSet
         _onError(NameOf(plugin), task, error);
         return true;
     }
+
+    // On a manager, an application's plugins get copies, so that a stray assignment cannot change the cluster state.
+    [MemberNotNullWhen(true, nameof(_onError))]
+    private bool IsIsolated(IPlacementPlugin plugin) => _onError is not null && plugin.GetType().Assembly != typeof(PluginSet).Assembly;
+
+    // Reasons are stored in the task's status, which must fit in a log entry.
+    [return: NotNullIfNotNull(nameof(reason))]
+    private static string? Truncate(string? reason) => reason is null ? null : ForeignText.Cut(reason, MaxReasonLength);
 
     private static string NameOf(IPlacementPlugin plugin) => PluginProperties.Of(plugin).Name;
 

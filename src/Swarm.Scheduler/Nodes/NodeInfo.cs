@@ -15,6 +15,7 @@ public sealed class NodeInfo
     private readonly GenericResourceLedger _generic = new();
     private Dictionary<string, int>? _endingByService;
     private Dictionary<string, int>? _tasksWithVolumes;
+    private Node? _nodeCopy;
     private Int128 _reservedNanoCpus;
     private Int128 _reservedMemoryBytes;
 
@@ -116,8 +117,17 @@ public sealed class NodeInfo
             ? _generic.Choose(Node.Description?.Resources, demands, TaskDemands.Named(task))
             : [];
 
+    /// <summary>Creates a view for one plugin call, whose <see cref="Node"/> is not the stored instance.</summary>
+    internal NodeInfo Isolate()
+    {
+        var view = (NodeInfo)MemberwiseClone();
+        view.Node = _nodeCopy ??= Node.Clone();
+        return view;
+    }
+
     internal void SetNode(Node node)
     {
+        _nodeCopy = null;
         Node = node;
         IsKnown = true;
         Reach = NetworkTaskCounts.ReachOf(node);
@@ -134,6 +144,7 @@ public sealed class NodeInfo
     internal void RemoveNode()
     {
         Node = new Node { Id = Id };
+        _nodeCopy = null;
         IsKnown = false;
         HasProblem = false;
         CountFree();

@@ -7,9 +7,9 @@ namespace Swarm.Scheduler;
 /// <summary>Selects changes that can help a task that an <see cref="IFilterPlugin"/> rejected. Immutable.</summary>
 public sealed class QueueingHint
 {
-    private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool>? _canHelp;
+    private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? _canHelp;
 
-    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool>? canHelp)
+    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? canHelp)
     {
         NodeChanges = nodeChanges;
         Objects = objects;
@@ -39,9 +39,14 @@ public sealed class QueueingHint
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(canHelp);
-        return new(NodeChangeKinds.None, typeof(T), (task, old, now) => canHelp(task, (T?)old, (T?)now));
+        return new(NodeChangeKinds.None, typeof(T), (task, old, now, isolate) =>
+            isolate
+                ? canHelp(task.Clone(), PlacementContext.Copy((T?)old), PlacementContext.Copy((T?)now))
+                : canHelp(task, (T?)old, (T?)now)
+        );
     }
 
     /// <summary>Whether a change of an object of the type <see cref="Objects"/> can help a waiting task.</summary>
-    internal bool CanHelp(ClusterTask task, IStoreObject? old, IStoreObject? now) => _canHelp?.Invoke(task, old, now) == true;
+    internal bool CanHelp(ClusterTask task, IStoreObject? old, IStoreObject? now, bool isolate = false) =>
+        _canHelp?.Invoke(task, old, now, isolate) == true;
 }

@@ -108,6 +108,34 @@ public sealed class PlacementFaultTests
     }
 
     /// <summary>Fails only for the service "odd".</summary>
+    [Fact]
+    public void Filter_ModifiesItsArgumentsAndReturnsAHugeReason_AffectsOnlyItsTask()
+    {
+        var world = new ExtendedCluster(new() { PlacementPlugins = [new CarelessFilter()] });
+        world.Create("odd");
+        world.RunFor(5);
+        world.Create("other");
+        world.RunFor(5);
+
+        ClusterTask waiting = Assert.Single(world.Tasks("odd"));
+        Assert.InRange(waiting.Status.Err.Length, 100, 1_000);
+        Assert.Empty(waiting.ServiceAnnotations.Labels);
+        Assert.Single(world.Running("other"));
+    }
+
+    private sealed class CarelessFilter : IFilterPlugin
+    {
+        public string Name => "careless";
+
+        public string? Filter(PlacementContext context, NodeInfo node)
+        {
+            node.Node.Spec.Availability = NodeSpec.Types.Availability.Drain;
+            context.Get<Service>(context.Task.ServiceId)!.Spec.Replicated.Replicas = 0;
+            context.Task.ServiceAnnotations.Labels["seen"] = "yes";
+            return context.Task.ServiceAnnotations.Name == "odd" ? new string('x', 3_000_000) : null;
+        }
+    }
+
     private sealed class BuggyPlugin : IFilterPlugin, IScorePlugin, IReservePlugin
     {
         public string Bug { get; set; } = "";
