@@ -20,13 +20,26 @@ internal sealed class ExtensionFaults(ILogger logger)
     /// <summary>Gets the backoff after a number of consecutive failures: 1 second after the first, doubling up to 1 minute.</summary>
     public static TimeSpan GetRetryDelay(int failures) => ExponentialBackoff.GetDelay(TimeSpan.FromSeconds(1), MaxRetryDelay, failures);
 
+    /// <summary>Names an exception and its root cause, because wrappers often say only "see the inner exception".</summary>
+    public static string Describe(Exception error)
+    {
+        Exception root = error;
+        while (root is not SwarmException && root.InnerException is { } inner)
+        {
+            root = inner;
+        }
+
+        string outer = $"{error.GetType().Name}: {ReadMessage(error)}";
+        return root == error ? outer : $"{outer} ({root.GetType().Name}: {ReadMessage(root)})";
+    }
+
     /// <summary>Logs a failure, and degrades health until <see cref="Clear"/> is called.</summary>
     /// <param name="extension">The kind and name, such as <c>controller 'night'</c>. Only its latest failure is kept.</param>
     /// <param name="retryDelay">The time until the next attempt.</param>
     /// <param name="subject">The object that was being processed, such as <c>service web</c>, or null.</param>
     public void Report(string extension, Exception error, TimeSpan retryDelay, string? subject = null)
     {
-        string cause = $"{(subject is null ? "" : subject + ": ")}{error.GetType().Name}: {ReadMessage(error)}";
+        string cause = $"{(subject is null ? "" : subject + ": ")}{Describe(error)}";
         cause = ForeignText.Clean(ForeignText.Cut(cause, MaxMessageLength));
         ImmutableInterlocked.Update(ref _problems, problems => problems.SetItem(extension, $"{extension} is failing: {cause}"));
         ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);

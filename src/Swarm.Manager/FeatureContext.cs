@@ -4,6 +4,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -77,6 +78,11 @@ public sealed class FeatureContext
         RequireConfiguring();
         var binder = new FeatureBinder(_feature, _manager.Roles, ReportFailure);
         service.BindService(binder);
+        foreach (string method in binder.Undeclared)
+        {
+            ManagerLog.MethodHasNoRoles(_manager.CreateLogger<SwarmManager>(), _feature.Name, method);
+        }
+
         (forwardToLeader ? _manager.LeaderServices : _manager.OwnServices).Add(binder.Build());
     }
 
@@ -150,7 +156,20 @@ public sealed class FeatureContext
     public Task SubmitAsync(string name, Action<IStoreTransaction> update, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(update);
-        return Writer.SubmitAsync(name, tx => update(Isolate(tx)), cancellationToken);
+        return Writer.SubmitAsync(name, Run, cancellationToken);
+
+        void Run(IStoreTransaction tx)
+        {
+            try
+            {
+                update(Isolate(tx));
+            }
+            catch (RpcException rejection)
+            {
+                // The store would log any other exception type as a bug.
+                throw RpcErrors.ToSwarmException(rejection);
+            }
+        }
     }
 
     /// <summary>Makes a handler's write idempotent, even across failovers. Use it at most once per call.</summary>
@@ -254,7 +273,7 @@ public sealed class FeatureContext
 
     private string Describe(string problem) => $"{_title}: {ForeignText.Clean(ForeignText.Cut(problem, MaxProblemLength))}";
 
-    private void ReportFailure(string operation, Exception error)
+    internal void ReportFailure(string operation, Exception error)
     {
         _lastFailure = new Failure(Describe($"{operation} failed with {error.GetType().Name}"), _manager.Time.GetTimestamp());
         ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);

@@ -14,6 +14,13 @@ internal static partial class ManagerLog
     [LoggerMessage(EventId = 229, Level = LogLevel.Error, Message = "The {Extension} failed and will be retried in {Delay}: {Cause}")]
     public static partial void ExtensionFailed(ILogger logger, string extension, string delay, string cause, Exception error);
 
+    [LoggerMessage(
+        EventId = 721,
+        Level = LogLevel.Warning,
+        Message = "Feature '{Feature}' declares no roles for {Method}, so all calls to it are denied. Add it to ManagerFeature.Roles"
+    )]
+    public static partial void MethodHasNoRoles(ILogger logger, string feature, string method);
+
     [LoggerMessage(EventId = 720, Level = LogLevel.Error, Message = "Feature '{Feature}' threw an exception in {Operation}")]
     public static partial void FeatureFailed(ILogger logger, string feature, string operation, Exception error);
 

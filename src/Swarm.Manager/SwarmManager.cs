@@ -182,7 +182,9 @@ public sealed class SwarmManager : IAsyncDisposable
             List<string> problems = [.. _faults.Problems, .. _features.Values.Select(static f => f.RecentFailure).OfType<string>()];
             if (Kinds.DescribeMissing(Writer.Committed) is { Length: > 0 } missing)
             {
-                problems.Add($"this manager lacks {missing}, which the cluster uses. Call AddManagerFeature on every manager");
+                problems.Add(
+                    $"this manager lacks {missing}, which the cluster uses. Register it on every manager, with its package's Add method or AddManagerFeature"
+                );
             }
 
             return problems;
@@ -499,6 +501,7 @@ public sealed class SwarmManager : IAsyncDisposable
 
     private void AddFeatures(BuiltInContext manager)
     {
+        Kinds.OnHookFailed = (feature, hook, error) => _features.GetValueOrDefault(feature.Name)?.ReportFailure(hook, error);
         foreach (ManagerFeature feature in Kinds.Features)
         {
             if (feature is BuiltInFeature builtIn)

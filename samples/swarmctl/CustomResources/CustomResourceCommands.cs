@@ -66,6 +66,10 @@ internal static class CustomResourceCommands
             {
                 await run.Client.Resources.RemoveAsync(ToKind(run.Get(kind)), name, run.Get(force), run.Cancellation);
                 run.Output.WriteLine(name);
+                if (await run.Client.Resources.FindAsync(ToKind(run.Get(kind)), name, run.Cancellation) is { IsDeleting: true })
+                {
+                    await run.WarnAsync([$"{name} remains until its reconciler has cleaned up. Check with 'swarmctl resource ls'"]);
+                }
             })
         );
     }
@@ -87,7 +91,7 @@ internal static class CustomResourceCommands
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{name}' is not a valid kind. 'swarmctl resource ls' shows all kinds",
+                $"'{name}' is not a custom resource kind. 'swarmctl resource ls' lists those; a manager feature's data is read through its own API",
                 e
             );
         }

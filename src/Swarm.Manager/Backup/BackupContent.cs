@@ -27,7 +27,12 @@ internal static class BackupContent
             .. state
                 .All<Resource>()
                 .Where(static r => r.Kind != CustomResourceData.StoredKind)
-                .Select(r => (r.Id, Order: kinds.FindFeature(r)?.GetRestoreOrder(r) ?? 0))
+                .Select(r =>
+                    (
+                        r.Id,
+                        Order: kinds.FindFeature(r) is { } f ? kinds.RunHook(f, nameof(f.GetRestoreOrder), () => f.GetRestoreOrder(r)) : 0
+                    )
+                )
                 .OrderBy(static r => r.Order)
                 .Select(static r => r.Id),
         ];

@@ -80,10 +80,14 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Resource resource && admission.Kinds.FindFeature(resource) is { } feature)
         {
-            result = feature.Merge(CopyingReader.For(state, feature).Get<Resource>(o.Id)!, resource);
+            Resource existing = CopyingReader.For(state, feature).Get<Resource>(o.Id)!;
+            result = admission.Kinds.RunHook(feature, nameof(feature.Merge), () => feature.Merge(existing, resource));
             if (result.Write is { } write)
             {
-                result = new RestoreMerge(tx => write(Isolate(tx, feature)), result.Difference);
+                result = new RestoreMerge(
+                    tx => admission.Kinds.RunHook(feature, nameof(feature.Merge), () => write(Isolate(tx, feature))),
+                    result.Difference
+                );
             }
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
@@ -104,7 +108,9 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
     {
         foreach (ManagerFeature feature in admission.Kinds.Features)
         {
-            feature.OnRestored(Isolate(tx, feature), CopyingReader.For(set.State!, feature));
+            admission.Kinds.RunHook(feature, nameof(feature.OnRestored), () =>
+                feature.OnRestored(Isolate(tx, feature), CopyingReader.For(set.State!, feature))
+            );
         }
 
         if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)

@@ -28,6 +28,14 @@ internal sealed partial class AdmittedTransaction
             return true;
         }
 
+        if (owner is not null && o is Resource other && tx.GetByName<Extension>(other.Kind) is null)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"feature '{owner.Name}' does not own the kind '{other.Kind}'. Add it to ManagerFeature.ResourceKinds"
+            );
+        }
+
         return o is Extension && Owns(o.Name);
     }
 

@@ -12,7 +12,7 @@ public sealed class ReconcileResult<TStatus>(TStatus status)
 
     /// <summary>
     /// Gets how soon to reconcile again even if nothing changes. It is clamped between 100 ms and
-    /// <see cref="ReconcilerOptions.ResyncInterval"/>. Default: null, which waits for the next resync.
+    /// <see cref="ReconcilerOptions.ResyncInterval"/>. Default: null, which waits for the next resync, as an infinite value does.
     /// </summary>
     public TimeSpan? RequeueAfter { get; init; }
 }

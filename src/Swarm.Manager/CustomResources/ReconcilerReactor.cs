@@ -269,14 +269,13 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
         ReconcileResult<TStatus> result = await reconciler.ReconcileAsync(resource, token);
         string status = kind.SerializeStatus(result.Status);
         CustomResourceService.RequireValidJson("status", status);
-        return (status, result.RequeueAfter);
+        return (status, result.RequeueAfter == Timeout.InfiniteTimeSpan ? null : result.RequeueAfter);
     }
 
     private void Fail(string name, Exception error) =>
         manager.Faults.Report(_extension, error, _queue.OnFailed(name, Describe(error), _clock.Now), $"{kind.Name} {name}");
 
-    private static string Describe(Exception error) =>
-        ForeignText.Clean(ForeignText.Cut($"{error.GetType().Name}: {error.Message}", MaxErrorLength));
+    private static string Describe(Exception error) => ForeignText.Clean(ForeignText.Cut(ExtensionFaults.Describe(error), MaxErrorLength));
 
     private Task<Resource?> UpdateAsync(string id, Action<CustomResourceData> change) => WriteAsync(id, (tx, stored) =>
         {

@@ -9,6 +9,9 @@ internal sealed class FeatureBinder(ManagerFeature feature, FeatureRoles roles, 
 {
     private readonly ServerServiceDefinition.Builder _builder = ServerServiceDefinition.CreateBuilder();
 
+    /// <summary>Gets the bound methods that have no roles.</summary>
+    public List<string> Undeclared { get; } = [];
+
     public ServerServiceDefinition Build() => _builder.Build();
 
     public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, UnaryServerMethod<TIn, TOut>? handler)
@@ -43,6 +46,11 @@ internal sealed class FeatureBinder(ManagerFeature feature, FeatureRoles roles, 
     private ServerServiceDefinition.Builder Reserve(IMethod method)
     {
         roles.Reserve(method.ServiceName, feature);
+        if (!roles.All.ContainsKey(method.FullName))
+        {
+            Undeclared.Add(method.FullName);
+        }
+
         return _builder;
     }
 
@@ -51,7 +59,8 @@ internal sealed class FeatureBinder(ManagerFeature feature, FeatureRoles roles, 
         RequireDeclared(method);
         try
         {
-            return await handler();
+            return await handler()
+                ?? throw new InvalidOperationException("The handler returned null. Return a response, or throw to reject the call.");
         }
         catch (Exception e) when (IsBug(e, call))
         {

@@ -305,7 +305,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     private static string Describe(AllowedCallers allowed) =>
         (allowed & ~AllowedCallers.ExceptWorkers) switch
         {
-            AllowedCallers.None => "nobody",
+            AllowedCallers.None => "nobody, because it has no declared roles (ManagerFeature.Roles)",
             AllowedCallers.Manager => "managers",
             AllowedCallers.Worker => "workers",
             AllowedCallers.Manager | AllowedCallers.Client => "managers, and clients that may write",

@@ -28,11 +28,11 @@ public sealed class CustomResourceCommandTests
         Assert.Matches(@"bucket +acme +pending\s+tenant +acme +failing +boom", await RunAsync("ls"));
         Assert.Contains($"\"Bytes\": {long.MaxValue}", await RunAsync("inspect", "bucket", "acme"), StringComparison.Ordinal);
 
-        await RunAsync("rm", "tenant", "acme");
+        Assert.Contains("remains until", (await manager.CtlAsync("resource", "rm", "tenant", "acme")).Error, StringComparison.Ordinal);
         Assert.Equal("deleting\n", await RunAsync("ls", "tenant", "--format", "{{.State}}"));
         await RunAsync("rm", "--force", "tenant", "acme");
         (await manager.CtlAsync("resource", "inspect", "tenant", "acme")).FailedWith("tenant acme not found");
-        (await manager.CtlAsync("resource", "ls", "a/b")).FailedWith("not a valid kind");
+        (await manager.CtlAsync("resource", "ls", "a/b")).FailedWith("not a custom resource kind");
 
         async Task<string> RunAsync(params string[] arguments) => (await manager.CtlAsync(["resource", .. arguments])).Succeeded().Output;
     }

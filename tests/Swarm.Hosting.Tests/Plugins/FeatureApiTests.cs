@@ -259,6 +259,43 @@ public sealed class FeatureApiTests
         }
     }
 
+    [Theory]
+    [InlineData("backup-bug")]
+    [InlineData("backup-blank")]
+    public void Backup_RuleIsBroken_FailsAndNamesTheFeature(string name)
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+        world.Add(name);
+
+        Fails(StatusCode.Internal, "feature 'notes' failed in ToBackup", () =>
+            world.Await(world.Caller.RunAsync(() => TenantSampleTests.SaveAsync(world.Leader.Node.Client)))
+        );
+
+        AssertDegraded(world.Leader, "feature 'notes': ToBackup failed");
+    }
+
+    [Fact]
+    public void CommonMistakes_AreExplained()
+    {
+        using NoteWorld world = new NoteWorld().With("leader");
+
+        Assert.Contains("declares no roles for /test.Notes/Undeclared", world.History, StringComparison.Ordinal);
+        Fails(StatusCode.Internal, "feature 'notes'", () => world.Add("null-response"));
+        Assert.Contains(
+            "ResourceKinds",
+            Submit(static tx => tx.Create(NoteFeature.Create("x", "test.typo"))).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(SwarmErrorCode.NotFound, Submit(static _ => throw new RpcException(new Status(StatusCode.NotFound, "gone"))).Code);
+        Assert.Equal(
+            "FormatException: outer (IOException: disk full)",
+            ExtensionFaults.Describe(new FormatException("outer", new IOException("disk full")))
+        );
+
+        SwarmException Submit(Action<IStoreTransaction> write) =>
+            Assert.Throws<SwarmException>(() => world.Await(world.Context.SubmitAsync("test", write)));
+    }
+
     private static void Fails(StatusCode code, string message, Action call)
     {
         RpcException error = Assert.ThrowsAny<RpcException>(call);

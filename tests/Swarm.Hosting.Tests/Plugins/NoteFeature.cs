@@ -48,7 +48,14 @@ internal sealed class NoteFeature : ManagerFeature
             Annotations = new() { Name = name },
         };
 
-    public override Resource? ToBackup(Resource resource) => resource.Id == "temporary" ? null : resource;
+    public override Resource? ToBackup(Resource resource) =>
+        resource.Id switch
+        {
+            "temporary" => null,
+            "backup-bug" => throw new FormatException("bad note"),
+            "backup-blank" => new Resource(),
+            _ => resource,
+        };
 
     public override void Configure(FeatureContext context)
     {
@@ -63,7 +70,7 @@ internal sealed class NoteFeature : ManagerFeature
         LastCaller = FeatureCaller.From(call);
         StringValue? result = null;
         await Context.SubmitAsync("add", tx => result = Context.WriteOnce(tx, call, () => Write(tx)), call.CancellationToken);
-        return result!.Value;
+        return name == "null-response" ? null! : result!.Value;
 
         StringValue Write(IStoreTransaction tx)
         {
