@@ -9,10 +9,13 @@ public sealed class DocumentationTests
     [Fact]
     public void MessagesAndEnums_EachHasADescription()
     {
-        XDocument file = XDocument.Load(Path.Combine(AppContext.BaseDirectory, "Swarm.Api.xml"));
+        IEnumerable<XDocument> files = Directory.EnumerateFiles(AppContext.BaseDirectory, "Swarm.*.xml").Select(XDocument.Load);
         HashSet<string> described =
         [
-            .. file.Descendants("member").Where(m => m.Element("summary")?.Value.Trim().Length > 0).Select(m => m.Attribute("name")!.Value),
+            .. files
+                .Descendants("member")
+                .Where(m => m.Element("summary")?.Value.Trim().Length > 0)
+                .Select(m => m.Attribute("name")!.Value),
         ];
         IEnumerable<Type> types = Contracts.Messages.Select(m => m.ClrType).Concat(Contracts.Enums.Select(e => e.ClrType));
 
