@@ -130,6 +130,7 @@ internal sealed partial class ClaimTransaction
         crashes.DeadLeaseIds.Clear();
         crashes.UnconfirmedLeaseId = "";
         crashes.WasAcquitted = false;
+        crashes.SharedCrashes = 0;
         crashes.IsOnProbation = false;
     }
 
@@ -143,7 +144,12 @@ internal sealed partial class ClaimTransaction
             crashes.UnconfirmedLeaseId = job.LeaseId;
         }
 
-        if (!loss.HadTrial || job.CountLostHosts() < CrashPolicy.IsolateAfter)
+        if (loss is { HadSeveralSuspectJobs: true, HadTrial: false } && job.CountLostHosts() >= CrashPolicy.IsolateAfter)
+        {
+            // The job that started last is the likeliest culprit, so it is the first that must run alone.
+            crashes.SharedCrashes += crashes.IsOnProbation ? ClaimEntry.MaxSharedCrashes : 1;
+        }
+        else if (!loss.HadTrial || job.CountLostHosts() < CrashPolicy.IsolateAfter)
         {
             crashes.LostLeaseIds.Add(job.LeaseId);
         }

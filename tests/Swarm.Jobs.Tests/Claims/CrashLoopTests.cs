@@ -229,6 +229,45 @@ public sealed class CrashLoopTests
         Assert.Equal(all, world.Running);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void LongJobs_AfterTwoCrashesWithoutVolumes_DoNotWaitForEachOther(int seed)
+    {
+        using var world = new CrashWorld((ulong)seed, hasVolumes: false);
+        world.Start(hosts: 3, keys: 0, endlessJobs: 9);
+        string[] all = world.Running;
+
+        for (int round = 0; round < 2; round++)
+        {
+            world.Crash(world.HostOf("job/long-0"));
+            world.RunFor(150);
+        }
+
+        Assert.InRange(world.Claims.Count(static job => job.Job is not null && job.CountLostHosts() == 2), 2, 9);
+        Assert.Equal(all, world.Running);
+    }
+
+    [Theory]
+    [Slow]
+    [InlineData(5)]
+    [InlineData(20)]
+    [InlineData(200)]
+    public void PoisonJob_BesideLongJobsWithoutVolumes_CostsAtMostFiveCrashes_AndFailsNoOtherJob(int crashAfter)
+    {
+        using var world = new CrashWorld(1, hasVolumes: false) { CrashAfter = crashAfter };
+        world.Start(hosts: 3, keys: 0, endlessJobs: 9);
+
+        world.IsPoison = static name => name == "job/long-4";
+        world.RunFor(300 + (6 * crashAfter));
+
+        Assert.InRange(world.Crashes, 3, 5);
+        Assert.True(world.IsHealthy, world.Machines[0].Health.Description);
+        Assert.All(world.Claims.Where(static job => job is { Job: not null, State: Claim.Types.State.Failed }), static job =>
+            Assert.Contains("long-4", job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal)
+        );
+    }
+
     [Fact]
     public void Partitions_AreNotCrashes()
     {

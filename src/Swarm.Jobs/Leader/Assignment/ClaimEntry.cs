@@ -35,6 +35,8 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         static (a, b) => a._dueTicks != b._dueTicks ? a._dueTicks.CompareTo(b._dueTicks) : string.CompareOrdinal(a.Id, b.Id)
     );
 
+    public const uint MaxSharedCrashes = 2;
+
     private const long NotDue = -1;
     private readonly long _position = claim.Position;
     private readonly long _dueTicks = GetDue(claim, since)?.UtcTicks ?? NotDue;
@@ -102,6 +104,9 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     /// <summary>Gets how many isolated suspects may share a host, including this one.</summary>
     public int TrialSize => Math.Max(1, _rare?.TrialSize ?? 0);
 
+    /// <summary>Gets whether an isolated job keeps other suspect jobs off its host even if they have nowhere else to run.</summary>
+    public bool MustRunAlone => NeedsIsolation && _rare!.SharedCrashes >= MaxSharedCrashes;
+
     public bool IsOnProbation { get; } = claim.Crashes is { IsOnProbation: true };
 
     public bool MustConfirmStart { get; } = claim.Crashes is { MustConfirmStart: true };
@@ -143,12 +148,13 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         string CrashedHost,
         int Suspicions,
         int TrialSize,
+        uint SharedCrashes,
         string[]? LostLeaseIds,
         string[]? DeadLeaseIds,
         string[]? UnreadableBy
     )
     {
-        private static readonly RareFacts None = new("", null, 0, 0, "", "", 0, 0, null, null, null);
+        private static readonly RareFacts None = new("", null, 0, 0, "", "", 0, 0, 0, null, null, null);
 
         public static RareFacts? Of(Claim claim)
         {
@@ -163,6 +169,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
                 crashes?.CrashedHost ?? "",
                 claim.CountLostHosts(),
                 (int)(crashes?.TrialSize ?? 0),
+                crashes?.SharedCrashes ?? 0,
                 crashes is { LostLeaseIds.Count: > 0 } ? [.. crashes.LostLeaseIds] : null,
                 CanBeAcquitted(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
                 job is { UnreadableBy.Count: > 0 } ? [.. job.UnreadableBy] : null

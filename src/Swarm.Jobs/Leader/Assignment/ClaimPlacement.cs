@@ -104,6 +104,7 @@ internal static class ClaimPlacement
             {
                 int i = (first + step) % candidates.Count;
                 long cost = candidates[i].Lease.NodeId == claim.FailedNodeId ? int.MaxValue : loads[i];
+                cost += claim.Suspicions > 0 && suspects!.WouldShare(claim, candidates[i]) ? uint.MaxValue : 0;
                 if (
                     loads[i] < capacities[i]
                     && cost < bestCost

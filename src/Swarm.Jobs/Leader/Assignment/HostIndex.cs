@@ -27,6 +27,8 @@ internal sealed class HostIndex(HostLease lease)
 
     public int IsolatedJobs { get; private set; }
 
+    public int JobsRunningAlone { get; private set; }
+
     public int OnProbation { get; private set; }
 
     public int JobsOnProbation { get; private set; }
@@ -85,6 +87,7 @@ internal sealed class HostIndex(HostLease lease)
     {
         SuspectJobs += entry is { Suspicions: > 0, Work.Rules.IsJob: true } ? sign : 0;
         IsolatedJobs += entry is { NeedsIsolation: true, Work.Rules.IsJob: true } ? sign : 0;
+        JobsRunningAlone += entry.MustRunAlone ? sign : 0;
         JobsOnProbation += entry is { IsOnProbation: true, Work.Rules.IsJob: true } ? sign : 0;
         OnProbation += entry.IsOnProbation ? sign : 0;
         if (entry is { NeedsIsolation: true, IsOnProbation: true })
@@ -108,11 +111,18 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostna
     // More groups would find the culprit with fewer crashes, but innocent keys would wait longer for their turn.
     private const int Groups = 8;
 
+    /// <summary>Gets whether several suspect jobs were running, so that the crash does not single out any of them.</summary>
+    public bool HadSeveralSuspectJobs { get; private init; }
+
     public static HostLoss Of(HostIndex host)
     {
         int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.IsEndless: true });
         int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.IsEndless: true });
-        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "");
+        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "")
+        {
+            HadSeveralSuspectJobs =
+                host.Claims.Count(static claim => claim is { Suspicions: > 0, MustConfirmStart: false, Work.Rules.IsJob: true }) > 1,
+        };
     }
 }
 

@@ -82,7 +82,7 @@ internal sealed class SuspectPlacement
         bool isJob = suspect.Work.Rules.IsJob;
         bool isTrialFull =
             _trials.TryGetValue(host.Lease.NodeId, out Trial trial) && trial.Count >= Math.Min(trial.Size, suspect.TrialSize);
-        bool meetsJob = isJob && (suspect.NeedsIsolation ? _withSuspectJobs : _withIsolatedJobs).Contains(host);
+        bool meetsJob = WouldShare(suspect, host) && !MayShare(suspect, host);
 
         // A poison job beside a trial would get innocent work quarantined.
         bool spoilsTrial = isJob ? trial.Count > 0 : suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId);
@@ -95,6 +95,10 @@ internal sealed class SuspectPlacement
         bool protectsQuorum = _nodes.IsQuorumLossPermanent || (isJob && suspect.NeedsIsolation);
         return !protectsQuorum || CanLose(host.Lease.NodeId, isJob) ? WaitReason.None : WaitReason.Quorum;
     }
+
+    /// <summary>Gets whether placing a suspect job on a host would leave an isolated job beside another suspect job.</summary>
+    public bool WouldShare(ClaimEntry suspect, HostIndex host) =>
+        suspect.Work.Rules.IsJob && (suspect.NeedsIsolation ? _withSuspectJobs : _withIsolatedJobs).Contains(host);
 
     /// <summary>Gets whether a host could take a suspect key or leader-only work once running probations and promotions are over.</summary>
     public bool IsWorthWaitingFor(HostIndex host) => !_nodes.IsQuorumLossPermanent || _nodes.CanLoseLater(host.Lease.NodeId, HasOtherNodes);
@@ -112,6 +116,7 @@ internal sealed class SuspectPlacement
         if (suspect.Work.Rules.IsJob)
         {
             _withSuspectJobs.Add(host);
+            _nodesWithJobProbation.Add(nodeId);
             if (suspect.NeedsIsolation)
             {
                 _withIsolatedJobs.Add(host);
@@ -120,6 +125,13 @@ internal sealed class SuspectPlacement
     }
 
     private static bool HasProbation(HostIndex host) => host is { OnProbation: > 0, Lease.HasEnded: false };
+
+    // Without volumes, a single host may have to run all suspects, and one long job would hold up the others for hours.
+    private bool MayShare(ClaimEntry suspect, HostIndex host) =>
+        _nodes.IsQuorumLossPermanent
+        && !suspect.MustRunAlone
+        && host.JobsRunningAlone == 0
+        && !(suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId));
 
     // A suspect job can run for hours, so only other jobs wait for more than its probation.
     private bool CanLose(string nodeId, bool isJob) =>
