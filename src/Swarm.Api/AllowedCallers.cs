@@ -32,6 +32,6 @@ public enum AllowedCallers
     /// </summary>
     ExceptWorkers = 32,
 
-    /// <summary>Clients that may only enqueue jobs, and read their states.</summary>
-    JobClient = 64,
+    /// <summary>Clients that may call only the methods that features open to them.</summary>
+    RestrictedClient = 64,
 }

@@ -73,7 +73,7 @@ public static class ClaimLimits
     public const int MaxLocks = 100_000;
 
     /// <summary>A job fails, and other work is quarantined, after this many processes have died while they held it.</summary>
-    public const int MaxDeaths = CrashPolicy.MaxCrashes;
+    public const int MaxDeaths = 3;
 
     /// <summary>The earlier processes whose normal stop a node remembers.</summary>
     public const int MaxStoppedProcesses = 8;

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting;
@@ -20,7 +22,21 @@ public static class JobServiceCollectionExtensions
 
         // AddManagerFeature would also add an executor, and hide the mistake of a node that has nothing to do.
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, JobsFeature>());
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<LeaseOptions>, LeaseOptions.Validator>());
+        builder.Services.AddOptions<LeaseOptions>().ValidateOnStart();
         return builder;
+    }
+
+    /// <summary>Adds the job system, and reads its <see cref="LeaseOptions"/> from configuration.</summary>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="leases">A section whose keys are the option names. It can be empty or missing.</param>
+    /// <remarks>An unknown key or malformed value fails the host's startup with a <see cref="SwarmException"/> that names it.</remarks>
+    public static ISwarmBuilder AddJobs(this ISwarmBuilder builder, IConfiguration leases)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(leases);
+        builder.Services.Configure<LeaseOptions>(options => options.Read(leases));
+        return builder.AddJobs();
     }
 
     /// <summary>

@@ -54,7 +54,7 @@ public sealed class JobsFeature : ManagerFeature
         {
             ["/swarm.ext.v1.Claims/Renew"] = Nodes,
             ["/swarm.ext.v1.Claims/Follow"] = Nodes,
-            ["/swarm.ext.v1.Claims/Write"] = Nodes | AllowedCallers.Client | AllowedCallers.JobClient,
+            ["/swarm.ext.v1.Claims/Write"] = Nodes | AllowedCallers.Client | AllowedCallers.RestrictedClient,
             ["/swarm.ext.v1.Claims/List"] = Readers,
             ["/swarm.ext.v1.Claims/ListWork"] = Readers,
             ["/swarm.ext.v1.Claims/ListSchedules"] = Readers,

@@ -162,7 +162,7 @@ public sealed class FeatureContext
         {
             try
             {
-                update(Isolate(tx));
+                update(CopyingTransaction.Isolate(tx, _manager.Admission, _feature));
             }
             catch (RpcException rejection)
             {
@@ -278,9 +278,6 @@ public sealed class FeatureContext
         _lastFailure = new Failure(Describe($"{operation} failed with {error.GetType().Name}"), _manager.Time.GetTimestamp());
         ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);
     }
-
-    private IStoreTransaction Isolate(IStoreTransaction tx) =>
-        CopyingTransaction.For(new AdmittedTransaction(tx, _manager.Admission, _feature), _feature);
 
     private void RequireConfiguring()
     {

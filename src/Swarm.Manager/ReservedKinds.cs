@@ -52,8 +52,8 @@ internal sealed class ReservedKinds
     /// <summary>Gets all of the manager's features.</summary>
     public IReadOnlyList<ManagerFeature> Features { get; }
 
-    /// <summary>Gets or sets the callback that reports a failed backup rule. Set it before the manager starts.</summary>
-    public Action<ManagerFeature, string, Exception>? OnHookFailed { get; set; }
+    /// <summary>Gets the runner for the features' backup rules.</summary>
+    public BackupHooks Hooks { get; } = new();
 
     /// <summary>Checks whether a kind belongs to a feature, even one that this manager lacks. Ignores case.</summary>
     public bool Contains(IStoreReader state, string kind) => FindRules(state, kind) is not null;
@@ -79,31 +79,8 @@ internal sealed class ReservedKinds
             return null;
         }
 
-        return resource is not null && FindFeature(resource) is { } feature
-            ? RunHook(feature, nameof(feature.ToBackup), () => ToBackup(feature, resource))
-            : o;
+        return resource is not null && FindFeature(resource) is { } feature ? Hooks.ToBackup(feature, resource) : o;
     }
-
-    /// <summary>Runs a feature's backup rule. A bug in it fails the whole backup or restore, which would otherwise be incomplete.</summary>
-    public T RunHook<T>(ManagerFeature feature, string hook, Func<T> run)
-    {
-        try
-        {
-            return run();
-        }
-        catch (Exception e) when (e is not SwarmException)
-        {
-            OnHookFailed?.Invoke(feature, hook, e);
-            throw new SwarmException(SwarmErrorCode.Internal, $"feature '{feature.Name}' failed in {hook}. See the leader's log", e);
-        }
-    }
-
-    /// <inheritdoc cref="RunHook{T}"/>
-    public void RunHook(ManagerFeature feature, string hook, Action run) => RunHook(feature, hook, () =>
-        {
-            run();
-            return true;
-        });
 
     /// <summary>Gets a resource as a read-only client sees it.</summary>
     public Resource WithoutPrivateData(IStoreReader state, Resource resource)
@@ -153,22 +130,6 @@ internal sealed class ReservedKinds
         }
 
         return tx.GetByName<Extension>(kind);
-    }
-
-    private static Resource? ToBackup(ManagerFeature feature, Resource stored)
-    {
-        Resource? saved = feature.ToBackup(feature.CopiesObjects ? stored.Clone() : stored);
-        if (
-            saved is not null
-            && (saved.Id != stored.Id || saved.Kind != stored.Kind || saved.Annotations?.Name != stored.Annotations?.Name)
-        )
-        {
-            throw new InvalidOperationException(
-                "ToBackup must keep the resource's id, kind and name, or the backup could not be restored."
-            );
-        }
-
-        return saved;
     }
 
     private static bool Has(Annotations? rules, string label) => rules is not null && rules.Labels.ContainsKey(label);

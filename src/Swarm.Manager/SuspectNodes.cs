@@ -11,10 +11,10 @@ namespace Swarm.Manager;
 /// Collects the nodes that are running crash suspects, and decides whether the cluster can afford to lose another one. Create an
 /// instance for each placement decision. Instances are not thread-safe.
 /// </summary>
-/// <seealso cref="CrashPolicy"/>
 public sealed class SuspectNodes
 {
     private const int MinManagersForALoss = 3;
+    private const int MaxBuildLength = 63;
 
     private readonly IStoreReader _state;
     private readonly IReadOnlyList<ManagerMember> _managers;
@@ -66,6 +66,21 @@ public sealed class SuspectNodes
         change is { Action: ChangeAction.Create, New: ClusterTask task }
         && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined } crashes
         && crashes.LastCrashMs == task.Meta.CreatedAt.ToDateTimeOffset().ToUnixTimeMilliseconds();
+
+    /// <summary>Gets an opaque id of a node's application build, to store with a suspect. Empty if it is unknown.</summary>
+    public static string GetBuild(Node? node) =>
+        node?.Description?.Engine?.Labels.GetValueOrDefault(NodeVersions.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
+
+    /// <summary>Gets whether a deployment has replaced a build on all nodes that are running or can return.</summary>
+    /// <param name="build">The result of <see cref="GetBuild"/> for the node that crashed. An unknown build is never replaced.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    public static bool IsReplaced(string build, IEnumerable<Node> nodes)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        ArgumentNullException.ThrowIfNull(nodes);
+        return build.Length > 0
+            && !nodes.Any(node => GetBuild(node) == build && !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down));
+    }
 
     /// <summary>Records that a suspect is on probation.</summary>
     /// <param name="nodeId">The node that it may crash.</param>

@@ -501,7 +501,7 @@ public sealed class SwarmManager : IAsyncDisposable
 
     private void AddFeatures(BuiltInContext manager)
     {
-        Kinds.OnHookFailed = (feature, hook, error) => _features.GetValueOrDefault(feature.Name)?.ReportFailure(hook, error);
+        Kinds.Hooks.OnFailed = (feature, hook, error) => _features.GetValueOrDefault(feature.Name)?.ReportFailure(hook, error);
         foreach (ManagerFeature feature in Kinds.Features)
         {
             if (feature is BuiltInFeature builtIn)

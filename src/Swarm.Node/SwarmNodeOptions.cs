@@ -98,13 +98,6 @@ public sealed class SwarmNodeOptions
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets how soon other hosts get the jobs, keys and locks of a host that has failed.</summary>
-    public NodeLeaseOptions Leases
-    {
-        get;
-        set => field = value ?? throw new ArgumentNullException(nameof(value));
-    } = new();
-
     /// <summary>Gets or sets what a node does after a loss of managers or of the state.</summary>
     public NodeRecoveryOptions Recovery
     {
@@ -152,7 +145,6 @@ public sealed class SwarmNodeOptions
         copy.Addresses = Addresses.Copy();
         copy.Storage = Storage.Copy();
         copy.NewCluster = NewCluster.Copy();
-        copy.Leases = Leases.Copy();
         copy.Recovery = Recovery.Copy();
         copy.Placement = Placement.Copy();
         copy.Tasks = Tasks.Copy();
@@ -262,16 +254,7 @@ public sealed class SwarmNodeOptions
             $"the path of the control socket has {socketBytes} bytes, but the limit is {MaxSocketPath}. "
                 + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.Addresses.ControlSocket)."
         );
-        Require(
-            Leases.Duration >= NodeLeaseOptions.DefaultDuration && Leases.Duration <= TimeSpan.FromSeconds(15),
-            "SwarmNodeOptions.Leases.Duration must be from 6 s to 15 s"
-        );
-        Require(
-            Leases.LongJobDuration >= Leases.Duration && Leases.LongJobDuration <= TimeSpan.FromHours(1),
-            "SwarmNodeOptions.Leases.LongJobDuration must be from Leases.Duration to 1 hour"
-        );
         Require(Storage.LockTimeout >= TimeSpan.Zero, "SwarmNodeOptions.Storage.LockTimeout must not be negative");
-        Require(Recovery.MinFencingToken is >= 0 and <= 1L << 62, "SwarmNodeOptions.Recovery.MinFencingToken must be from 0 to 2^62");
         Require(Addresses.HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.Addresses.HttpPort must be from 0 to 65535");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(

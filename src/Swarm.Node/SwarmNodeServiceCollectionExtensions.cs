@@ -108,11 +108,23 @@ public static class SwarmNodeServiceCollectionExtensions
     /// A list is an array, or a text with commas. A time has the form
     /// <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
     /// </param>
+    /// <param name="featureSections">The names of child sections that features read and validate themselves.</param>
     /// <returns>The builder, to add work and executors.</returns>
     /// <remarks>If a key is unknown or its value has the wrong form, the start of the host throws a <see cref="SwarmException"/> that names the key.</remarks>
-    public static ISwarmBuilder AddSwarmNodeCore(this IServiceCollection services, IConfiguration configuration)
+    /// <exception cref="ArgumentException">A feature section's name is empty, nested, or used by the node.</exception>
+    public static ISwarmBuilder AddSwarmNodeCore(
+        this IServiceCollection services,
+        IConfiguration configuration,
+        params string[] featureSections
+    )
     {
         ArgumentNullException.ThrowIfNull(configuration);
+        ArgumentNullException.ThrowIfNull(featureSections);
+        if (!featureSections.All(NodeConfiguration.IsFreeSection))
+        {
+            throw new ArgumentException("A feature section needs a top-level name that the node does not use.", nameof(featureSections));
+        }
+
         services
             .AddOptions<SwarmNodeOptions>()
             .Configure<IServiceProvider>(
@@ -124,7 +136,7 @@ public static class SwarmNodeServiceCollectionExtensions
                     }
                 }
             );
-        return services.AddSwarmNodeCore(options => NodeConfiguration.Read(configuration, options));
+        return services.AddSwarmNodeCore(options => NodeConfiguration.Read(configuration, options, featureSections));
     }
 
     private static SwarmNode CreateNode(IServiceProvider services)

@@ -71,8 +71,8 @@ public sealed partial class WireCompatTests
             AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "client, manager",
             AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers =>
                 "client with its own certificate, manager",
-            AllowedCallers.Manager | AllowedCallers.Worker | AllowedCallers.Client | AllowedCallers.JobClient =>
-                "worker, writing client, job client, manager",
+            AllowedCallers.Manager | AllowedCallers.Worker | AllowedCallers.Client | AllowedCallers.RestrictedClient =>
+                "worker, writing client, restricted client, manager",
             AllowedCallers.Manager | AllowedCallers.Worker | AllowedCallers.Client | AllowedCallers.ReadOnlyClient =>
                 "worker, client, manager",
             _ => callers.HasFlag(AllowedCallers.Client) ? "anyone" : "anyone except clients",

@@ -177,7 +177,8 @@ public sealed class WorkDocumentTests : IDisposable
             using var host = builder.Build();
             await host.StartAsync();
             await (await host.Services.GetRequiredService<IClusterLocks>().AcquireAsync("ready")).DisposeAsync();
-            (await host.Services.GetRequiredService<SwarmClient>().Clients.CreateForJobsAsync("importer")).Save("{{_home}}/importer.swarm");
+            (await host.Services.GetRequiredService<SwarmClient>().Clients.CreateRestrictedAsync("importer"))
+                .Save("{{_home}}/importer.swarm");
             var services =
             """;
         string printed = await DocumentedCode.RunAsync(

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Hosting;
+using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Swarm.Tests.Hosts;
@@ -41,6 +42,9 @@ internal sealed class WorkHost
         );
         builder.Logging.ClearProviders().AddProvider(Log);
         builder.Services.AddSingleton(Reports);
+
+        // A busy machine must not stop leader-only work.
+        builder.Services.Configure<LeaseOptions>(static o => o.Duration = TimeSpan.FromSeconds(15));
         add(
             builder
                 .Services.AddFixedIds()
@@ -48,9 +52,6 @@ internal sealed class WorkHost
                 {
                     o.StateDirectory = _directory;
                     o.Addresses.Listen = Address;
-
-                    // A busy machine must not stop leader-only work.
-                    o.Leases.Duration = TimeSpan.FromSeconds(15);
                 })
         );
         using IHost host = builder.Build();

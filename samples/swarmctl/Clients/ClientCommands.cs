@@ -37,7 +37,7 @@ internal static class ClientCommands
             Cli.Require(!Path.Exists(path), $"{path} already exists: delete it, or select another file with --output");
             Cli.Require(!run.Get(readOnly) || !run.Get(enqueueOnly), "use --read-only or --enqueue-only, not both");
             ClientFile file = run.Get(enqueueOnly)
-                ? await run.Client.Clients.CreateForJobsAsync(run.Get(name), run.Get(expires), run.Cancellation)
+                ? await run.Client.Clients.CreateRestrictedAsync(run.Get(name), run.Get(expires), run.Cancellation)
                 : await run.Client.Clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
             try
             {
@@ -57,7 +57,7 @@ internal static class ClientCommands
     private static string DescribeAccess(ClientInfo client) =>
         client switch
         {
-            { EnqueueOnly: true } => "enqueue-only",
+            { Restricted: true } => "enqueue-only",
             { ReadOnly: true } => "read-only",
             _ => "full",
         };

@@ -41,17 +41,17 @@ public class ClientOperations
         CancellationToken cancellationToken = default
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = isReadOnly }, validity, cancellationToken);
 
-    /// <summary>Creates a client that may only enqueue jobs, and read their states. Otherwise it works like <see cref="CreateAsync"/>.</summary>
+    /// <summary>Creates a client that may call only the methods that features open to it, such as enqueueing jobs.</summary>
     /// <param name="name">The name of the client.</param>
     /// <param name="validity">How long the client is valid, at least 1 minute. Default: 90 days.</param>
     /// <param name="cancellationToken">Cancels the call. The client can still be created.</param>
     /// <returns>Everything that the client needs.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="CreateAsync"/>.</exception>
-    public virtual Task<ClientFile> CreateForJobsAsync(
+    public virtual Task<ClientFile> CreateRestrictedAsync(
         string name,
         TimeSpan? validity = null,
         CancellationToken cancellationToken = default
-    ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, EnqueueOnly = true }, validity, cancellationToken);
+    ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, Restricted = true }, validity, cancellationToken);
 
     /// <summary>Lists the clients that are not revoked. Expired clients are included until another client is created.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
@@ -20,6 +21,7 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Gets or sets whether calling an <c>async void</c> method or lambda here throws before it runs. Default: false.</summary>
     /// <remarks>Set it before running synchronous callbacks from other code: nothing could catch their exceptions after an await.</remarks>
+    [Experimental("SWARM001")]
     public bool RejectsAsyncVoid { get; set; }
 
     /// <summary>Called by the runtime when an <c>async void</c> method starts.</summary>

@@ -7,10 +7,10 @@ using Swarm.Api.Objects;
 namespace Swarm.Core;
 
 /// <summary>How much application data fits in a manager's memory. Every manager holds all of it, so the smallest one sets the limit.</summary>
-/// <param name="Memory">The bytes available to the manager's garbage collector, or null if unknown.</param>
+/// <param name="memory">The bytes available to the manager's garbage collector, or null if unknown.</param>
 /// <remarks>All features share the budget, and each must limit its own data.</remarks>
 [Experimental("SWARM001")]
-public readonly record struct MemoryBudget(long? Memory)
+public sealed class MemoryBudget(long? memory)
 {
     /// <summary>The engine label with <see cref="Memory"/>. A node has it only if its memory limits the space.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -21,23 +21,26 @@ public readonly record struct MemoryBudget(long? Memory)
     private const long MinBytes = Mebibyte;
     private const long MaxBytes = 1280 * Mebibyte;
 
-    // A small job needs up to 2.5 times its size in memory, and 3.5 times while a snapshot replaces the state of a follower. The log, the
-    // history of watches and the keys add to this, but they stop growing at about 1 GiB.
+    // A small resource needs up to 2.5 times its size in memory, and 3.5 times while a snapshot replaces the state of a follower. The log,
+    // the history of watches and indexes add to this, but they stop growing at about 1 GiB.
     private const long SmallBaseMemory = 48 * Mebibyte;
     private const int SmallMemoryPerByte = 8;
     private const long LargeBaseMemory = 512 * Mebibyte;
     private const int LargeMemoryPerByte = 4;
 
+    /// <summary>Gets the memory that the budget is derived from, in bytes. Null if unknown.</summary>
+    public long? Memory { get; } = memory;
+
     /// <summary>Gets the budget in serialized bytes, from 1 MiB to 1,280 MiB.</summary>
-    public long Bytes => Memory is { } memory ? Math.Min(GetBytes(memory), MaxBytes) : MaxBytes;
+    public long Bytes => Memory is { } limit ? Math.Min(GetBytes(limit), MaxBytes) : MaxBytes;
 
     /// <summary>Gets whether more memory would give more space.</summary>
     public bool IsLimitedByMemory => Bytes < MaxBytes;
 
-    /// <summary>Gets the size of the largest backup that fits into the memory. The backup of full queues and keys does.</summary>
+    /// <summary>Gets the size of the largest backup that fits into the memory. A backup of a full budget does.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public long MaxRestoreBytes => Memory is { } memory ? GetBytes(memory) / 2 * 3 : long.MaxValue;
+    public long MaxRestoreBytes => Memory is { } limit ? GetBytes(limit) / 2 * 3 : long.MaxValue;
 
     /// <summary>Gets the memory with which a backup of a size can be restored.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>

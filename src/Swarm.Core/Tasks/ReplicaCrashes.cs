@@ -33,16 +33,39 @@ public enum SuspectPhase
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string LastHost, string Build)
 {
+    /// <summary>The number of crashes after which a slot is quarantined.</summary>
+    public const int MaxCrashes = 3;
+
+    internal const int IsolateAfter = MaxCrashes - 1;
+
     private const string Label = "swarm.ext.v1.crashes";
+    private const uint MaxDoublings = 4;
 
     /// <summary>Gets whether the task must not start yet.</summary>
     public bool IsHeld => Phase is SuspectPhase.Waiting or SuspectPhase.Quarantined;
 
     /// <summary>Gets whether the task must not share its host with other isolated suspects.</summary>
-    public bool NeedsIsolation => Count >= CrashPolicy.IsolateAfter;
+    public bool NeedsIsolation => Count >= IsolateAfter;
 
     /// <summary>Gets how long a quarantined task is held.</summary>
-    public TimeSpan Quarantine => CrashPolicy.GetQuarantine(Count - CrashPolicy.IsolateAfter, Doublings);
+    /// <remarks>15 minutes at first, and four times as long after each further crash. Each doubling of the probation halves it.</remarks>
+    public TimeSpan Quarantine
+    {
+        get
+        {
+            double minutes = 15 * Math.Pow(4, Count - IsolateAfter - 1.0) / Math.Pow(2, Doublings);
+            return TimeSpan.FromMinutes(Math.Clamp(Math.Round(minutes), 2, TimeSpan.MinutesPerDay));
+        }
+    }
+
+    /// <summary>Gets how long the task must run without a crash: from 15 seconds to 4 minutes.</summary>
+    public TimeSpan Probation => TimeSpan.FromSeconds(15 << (int)Math.Min(Doublings, MaxDoublings));
+
+    /// <summary>Gets whether the last crash was within 10 minutes of now, so that another one is probably related.</summary>
+    public bool IsRecent(long nowMs) => Math.Abs(nowMs - LastCrashMs) < 10 * TimeSpan.MillisecondsPerMinute;
+
+    /// <summary>Gets the doublings for a task that passed its probation and then lost its host. This catches slow crashes.</summary>
+    public uint ExtendProbation(long nowMs) => IsRecent(nowMs) ? Math.Min(Doublings + 1, MaxDoublings) : 0;
 
     /// <summary>Reads the record of a task. Null if it has none.</summary>
     public static ReplicaCrashes? Of(ClusterTask task) =>

@@ -7,11 +7,8 @@ namespace Swarm.Core;
 /// </summary>
 public static class SwarmTelemetry
 {
-    /// <summary>The metrics and activities of a node, and the state of its cluster.</summary>
+    /// <summary>The metrics and activities of a node and its features, and the state of its cluster.</summary>
     public const string Hosting = "Swarm.Hosting";
-
-    /// <summary>The meter for the jobs.</summary>
-    public const string Jobs = "Swarm.Jobs";
 
     /// <summary>The metrics and activities of the agent, which runs the tasks of a node.</summary>
     public const string Agent = "Swarm.Agent";
@@ -45,7 +42,7 @@ public static class SwarmTelemetry
 
     /// <summary>Gets the names of all meters.</summary>
     /// <value>A new array for each call.</value>
-    public static string[] Meters => [Hosting, Jobs, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
+    public static string[] Meters => [Hosting, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
 
     /// <summary>Gets the names of all activity sources.</summary>
     /// <value>A new array for each call.</value>

@@ -7,11 +7,11 @@ using Swarm.Hosting;
 namespace Swarm.Jobs;
 
 /// <inheritdoc/>
-internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<SwarmNodeOptions> options) : IKeyOwnerResolver
+internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<LeaseOptions> options) : IKeyOwnerResolver
 {
     public TimeProvider Time => runner.ApplicationTime;
 
-    public TimeSpan FailoverTime => options.Value.Leases.Duration + ManagerCalls.MaxOutage;
+    public TimeSpan FailoverTime => options.Value.Duration + ManagerCalls.MaxOutage;
 
     public async ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken)
     {

@@ -104,7 +104,7 @@ internal sealed partial class ClaimCommandBatch
             hasReplaced = state != State.Running && !isDeleted;
         }
 
-        work.Limit = sent.Limit > 0 && caller.Role != CallerRole.JobClient ? sent.Limit : work.Limit;
+        work.Limit = sent.Limit > 0 && caller.Role != CallerRole.RestrictedClient ? sent.Limit : work.Limit;
         bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
         if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
         {

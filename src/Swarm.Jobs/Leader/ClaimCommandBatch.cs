@@ -100,7 +100,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             action != Action.None,
             "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
         );
-        if (caller.Role == CallerRole.JobClient)
+        if (caller.Role == CallerRole.RestrictedClient)
         {
             RequireEnqueueOrRead(command);
         }
@@ -182,7 +182,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     private Claim Read(Claim stored)
     {
         Claim claim = ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset());
-        return caller.Role == CallerRole.JobClient ? ClaimExplanation.RemoveData(claim) : claim;
+        return caller.Role == CallerRole.RestrictedClient ? ClaimExplanation.RemoveData(claim) : claim;
     }
 
     private WorkStatus? FindWork(string id)

@@ -2,6 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
@@ -198,7 +199,7 @@ internal sealed partial class ClaimTransaction
 
             // A first failover needs no confirmation: it can move thousands of keys, and cannot lead to a quarantine.
             crashes.MustConfirmStart = true;
-            crashes.SuspectBuild = CrashPolicy.GetBuild(Store.Get<Node>(lease.NodeId));
+            crashes.SuspectBuild = SuspectNodes.GetBuild(Store.Get<Node>(lease.NodeId));
         }
     }
 

@@ -27,7 +27,7 @@ public static class SwarmBuilderLeaderOnlyExtensions
     /// stops normally, another host starts the work as soon as it has ended.</para>
     /// <para>When the node loses its connection, the work gets a stop request. It then has 1.2 seconds to end. If it needs longer, two
     /// nodes can do the same work for some time. The fencing token of the <see cref="LeaderContext"/> protects your data in this case.
-    /// <see cref="NodeLeaseOptions.Duration"/> makes these times longer.</para>
+    /// <see cref="LeaseOptions.Duration"/> makes these times longer.</para>
     /// <para>If the work throws an exception, it starts again after a few seconds, on any node. If it returns, it does not run again until another
     /// host gets it.</para>
     /// <para>Work with several names spreads over the nodes (<see cref="NodePlacementOptions.Rebalance"/>). Work that moves ends first, then

@@ -25,17 +25,18 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         ClaimWork[] work = [.. services.GetServices<ClaimWork>().Where(static w => w.IsOffered)];
         HostFeatureContext context = services.GetRequiredService<HostFeatureContext>();
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
+        LeaseOptions leases = services.GetRequiredService<IOptions<LeaseOptions>>().Value;
         return new ClaimRunner(
             work,
             new ClaimConnection(context.Connect, context.IsOutdated) { ConnectToAlternatives = context.ConnectToAlternatives },
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
-            new LeaseTimes(options.Leases.Duration) { LongDuration = options.Leases.LongJobDuration },
+            new LeaseTimes(leases.Duration) { LongDuration = leases.LongJobDuration },
             context.Loggers.CreateLogger<SwarmNode>(),
             new WorkDeadlines(context.ShutdownTimeout, context.DrainTimeout)
         )
         {
-            MinFencingToken = options.Recovery.MinFencingToken,
+            MinFencingToken = leases.MinFencingToken,
             WaitsForRestore = options.Recovery.WaitsForRestore,
             Host = context,
             HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,

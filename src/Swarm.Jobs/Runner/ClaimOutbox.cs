@@ -148,14 +148,14 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
                 failures = 0;
                 await LingerAsync(batch.Commands.Count);
             }
-            catch (Exception e) when (ManagerCalls.IsCallError(e))
+            catch (Exception e) when (ManagerCalls.AsCallError(e) is { } failure)
             {
                 // After a pause of the process, the first failure says nothing about the leader.
                 if (++failures > 1)
                 {
-                    FailOldCommands(ManagerCalls.ToError(e));
+                    FailOldCommands(failure);
                 }
-                await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerCalls.GetRetryDelay(failures), mailbox.Time);
+                await Task.Delay(_isClosed ? TimeSpan.Zero : GetRetryDelay(failures), mailbox.Time);
             }
         }
 
@@ -267,7 +267,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             await WriteAsync(route, new ClaimCommands());
         }
-        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.AsCallError(e) is not null)
         {
             // The delay also ends by itself.
         }
@@ -279,6 +279,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(batch, deadline: deadline, cancellationToken: route.Closing);
         return await call;
     }
+
+    // Doubles from 20 ms up to 250 ms.
+    private static TimeSpan GetRetryDelay(int failures) => TimeSpan.FromMilliseconds(Math.Min(20 * Math.Pow(2, failures - 1), 250));
 
     private void FailOldCommands(SwarmException cause)
     {

@@ -234,9 +234,9 @@ internal sealed partial class ClaimRunner
                 return;
             }
         }
-        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.AsCallError(e) is { } failure)
         {
-            OnRenewalFailed(ManagerCalls.ToError(e));
+            OnRenewalFailed(failure);
         }
 
         _lease.OnFailure(renewal, _clock.Now);
@@ -257,9 +257,9 @@ internal sealed partial class ClaimRunner
             OnTimer();
             return true;
         }
-        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.AsCallError(e) is { } failure)
         {
-            OnRenewalFailed(ManagerCalls.ToError(e));
+            OnRenewalFailed(failure);
             _connection.OnFailure(route);
             return false;
         }
@@ -436,7 +436,7 @@ internal sealed partial class ClaimRunner
                 Step();
             }
         }
-        catch (Exception e) when (ManagerCalls.IsCallError(e))
+        catch (Exception e) when (ManagerCalls.AsCallError(e) is not null)
         {
             // The next renewal opens a new stream, or reports the problem.
         }

@@ -27,12 +27,7 @@ internal static class BackupContent
             .. state
                 .All<Resource>()
                 .Where(static r => r.Kind != CustomResourceData.StoredKind)
-                .Select(r =>
-                    (
-                        r.Id,
-                        Order: kinds.FindFeature(r) is { } f ? kinds.RunHook(f, nameof(f.GetRestoreOrder), () => f.GetRestoreOrder(r)) : 0
-                    )
-                )
+                .Select(r => (r.Id, Order: GetOrder(r)))
                 .OrderBy(static r => r.Order)
                 .Select(static r => r.Id),
         ];
@@ -40,6 +35,8 @@ internal static class BackupContent
         // Custom resources come last. Otherwise their reconcilers would recreate objects that are about to be restored.
         return GetObjects(state, kinds, ids.Select(id => state.Get<Resource>(id)!))
             .Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
+
+        long GetOrder(Resource resource) => kinds.FindFeature(resource) is { } feature ? kinds.Hooks.GetRestoreOrder(feature, resource) : 0;
     }
 
     /// <summary>Returns the objects in chunks.</summary>

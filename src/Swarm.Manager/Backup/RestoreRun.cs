@@ -52,7 +52,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
     }
 
     // Returns the objects that the cluster lacks, completely or in part. Counts the others.
-    // A backup can have millions of jobs, so no list keeps their messages.
+    // A backup can have millions of resources, so no list keeps their messages.
     private (IEnumerable<IStoreObject> Objects, int Count) FindMissing(StoreView state, Cluster cluster, RestoreResponse response)
     {
         var isMissing = new List<bool>();
@@ -80,37 +80,24 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Resource resource && admission.Kinds.FindFeature(resource) is { } feature)
         {
-            Resource existing = CopyingReader.For(state, feature).Get<Resource>(o.Id)!;
-            result = admission.Kinds.RunHook(feature, nameof(feature.Merge), () => feature.Merge(existing, resource));
-            if (result.Write is { } write)
-            {
-                result = new RestoreMerge(
-                    tx => admission.Kinds.RunHook(feature, nameof(feature.Merge), () => write(Isolate(tx, feature))),
-                    result.Difference
-                );
-            }
+            result = admission.Kinds.Hooks.Merge(feature, state, resource, admission);
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
         {
             result = new RestoreMerge(difference: $"the managers have created another secret {o.Name}");
         }
 
-        // Only a new cluster lacks data by chance. In another one, an operator may have resumed a job.
+        // Only a new cluster lacks data by chance. In another one, an operator may have removed it on purpose.
         return result.Write is not null && (cluster.Id == set.ClusterId || state.IsRestored())
             ? new RestoreMerge(difference: $"{o.Id} has changed since the backup")
             : result;
     }
 
-    private IStoreTransaction Isolate(IStoreTransaction tx, ManagerFeature feature) =>
-        CopyingTransaction.For(new AdmittedTransaction(tx, admission, feature), feature);
-
     private void Complete(IStoreTransaction tx)
     {
         foreach (ManagerFeature feature in admission.Kinds.Features)
         {
-            admission.Kinds.RunHook(feature, nameof(feature.OnRestored), () =>
-                feature.OnRestored(Isolate(tx, feature), CopyingReader.For(set.State!, feature))
-            );
+            admission.Kinds.Hooks.OnRestored(feature, tx, set.State!, admission);
         }
 
         if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)

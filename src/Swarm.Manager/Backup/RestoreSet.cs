@@ -76,7 +76,7 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
             State = StoreView.FromObjects(_check.Head!.Index, TakeObjects());
             Objects = BackupContent.GetInRestoreOrder(State, kinds);
         }
-        catch (SwarmException e)
+        catch (SwarmException e) when (e.Code != SwarmErrorCode.Internal)
         {
             throw Incomplete(e.Message);
         }

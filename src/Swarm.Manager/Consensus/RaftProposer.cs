@@ -95,7 +95,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         request.Id = ++_requestId;
         _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
 
-        // Followers send tasks to their agents. But only the leader acts on jobs, keys and locks.
+        // Followers send tasks to their agents. But only the leader acts on features' resources.
         bool isUrgent = request.Action.Count == 0 || request.Action.Any(static action => action.Resource is null);
         _node!.ProposeAt(term, proposal.Index, _writer.Write(request), EntryType.Normal, _ => OnRejected(term), isUrgent);
     }

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-// A feature writes its own kinds directly. Every job takes this path several times, so it copies nothing.
+// A feature writes its own kinds directly. This is a hot path, so it copies nothing.
 internal sealed partial class AdmittedTransaction
 {
     // A feature cannot update or remove these definitions, so they stay valid for the whole transaction.

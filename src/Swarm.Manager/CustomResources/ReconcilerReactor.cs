@@ -76,7 +76,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
 
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
-        // Jobs are resources too, so this is the common case in a busy cluster.
+        // Features store resources too, so this is the common case in a busy cluster.
         if (changes.All(static change => change.Subject is Resource { Kind: not CustomResourceData.StoredKind }))
         {
             return Task.CompletedTask;

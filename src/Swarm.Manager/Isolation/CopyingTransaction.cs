@@ -23,6 +23,10 @@ internal sealed class CopyingTransaction : CopyingReader, IStoreTransaction
 
     public IIdGenerator Ids => _tx.Ids;
 
+    /// <summary>Wraps a transaction for a feature, so that its writes go through admission and it works on copies.</summary>
+    public static IStoreTransaction Isolate(IStoreTransaction tx, ServiceAdmission admission, ManagerFeature feature) =>
+        For(new AdmittedTransaction(tx, admission, feature), feature);
+
     /// <summary>Wraps a transaction, unless the feature that will use it has opted out.</summary>
     public static IStoreTransaction For(IStoreTransaction tx, ManagerFeature? owner) =>
         owner is { CopiesObjects: false } ? tx : new CopyingTransaction(tx);

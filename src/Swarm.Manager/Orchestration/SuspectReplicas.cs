@@ -136,14 +136,14 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
         {
             // A task that is stuck before its start must not block the trials of other suspects.
             suspect.RunningSince ??= task.DesiredState > TaskState.Ready ? context.Now : null;
-            bool hasPassed = suspect.RunningSince + CrashPolicy.GetProbation(crashes.Doublings) <= context.Now;
+            bool hasPassed = suspect.RunningSince + crashes.Probation <= context.Now;
             return hasPassed ? crashes with { Phase = SuspectPhase.Cleared, Count = 0 } : null;
         }
 
         bool isQuarantined =
             crashes.Phase == SuspectPhase.Quarantined
             && context.Time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(crashes.LastCrashMs)) + crashes.Quarantine > context.Now
-            && !CrashPolicy.IsReplaced(crashes.Build, context.Head.All<Node>());
+            && !SuspectNodes.IsReplaced(crashes.Build, context.Head.All<Node>());
         bool waitsForService =
             context.Head.Get<Service>(task.ServiceId) is { } service && StartOrderGate.IsHeld(task, service, context.Head);
         if (isQuarantined || waitsForService || !placement.CanStart(suspect, context.Head))
@@ -152,7 +152,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
         }
 
         placement.Add(suspect);
-        return crashes with { Phase = SuspectPhase.Probation, Build = CrashPolicy.GetBuild(node) };
+        return crashes with { Phase = SuspectPhase.Probation, Build = SuspectNodes.GetBuild(node) };
     }
 
     private void Set(string id, ClusterTask? task)

@@ -270,7 +270,7 @@ public abstract class CronPlanner
 
         if (isLate && LacksHost)
         {
-            return (Outcome.Missed, "no running host had the code of the job");
+            return (Outcome.Missed, "no running host had the code to run it");
         }
 
         return isLate ? (Outcome.Missed, "the cluster had no leader at this time, or the clock of the leader has jumped") : default;

@@ -83,7 +83,7 @@ internal sealed class BroadcastRunner : HostFeature
 
             if (Subscriptions.BlockedTopic is { } topic)
             {
-                yield return $"a subscriber of the topic '{topic}' has not returned for 30 seconds. Let it enqueue a job for long work";
+                yield return $"a subscriber of the topic '{topic}' has not returned for 30 seconds. Move long work out of it";
             }
         }
     }

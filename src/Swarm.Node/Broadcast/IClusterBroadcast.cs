@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 /// <remarks>The name of a topic is a case-sensitive text of 1 to 256 characters, without control characters.</remarks>
 public interface IClusterBroadcast
 {
-    /// <summary>Gets a topic whose messages travel as JSON, with the same rules as the arguments of jobs.</summary>
+    /// <summary>Gets a topic whose messages travel as JSON, including their fields and read-only members.</summary>
     /// <typeparam name="TMessage">The type of its messages.</typeparam>
     /// <param name="name">The name of the topic.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>

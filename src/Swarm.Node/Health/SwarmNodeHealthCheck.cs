@@ -10,8 +10,8 @@ namespace Swarm.Hosting;
 /// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
 /// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
 /// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
-/// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and jobs, or
-/// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
+/// two managers. Or a service that the program declares cannot be written. Or a feature reports a problem.
+/// Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
 /// Or this manager reaches the leader only by a detour. Or one of the application's extensions is failing.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.

@@ -204,14 +204,15 @@ internal static partial class HostingLog
         EventId = 92,
         Level = LogLevel.Warning,
         Message = "the state directory {Directory} is not on a volume, so this node is ephemeral: it leaves the cluster when it stops. If all hosts "
-            + "end at once, the keys and waiting jobs are lost. Mount a volume there, or accept this with SwarmNodeOptions.Storage.IsEphemeral = true"
+            + "end at once, the stored objects are lost. Mount a volume there, or accept this with "
+            + "SwarmNodeOptions.Storage.IsEphemeral = true"
     )]
     public static partial void NoVolume(ILogger logger, string directory);
 
     [LoggerMessage(
         EventId = 96,
         Level = LogLevel.Warning,
-        Message = "no host has a cluster, so this node creates an empty one. If there was a cluster before, its keys and waiting jobs are lost: "
+        Message = "no host has a cluster, so this node creates an empty one. If there was a cluster before, its stored objects are lost: "
             + "add them again. A volume for the state directory prevents this"
     )]
     public static partial void EmptyCluster(ILogger logger);

@@ -50,6 +50,10 @@ public static class ConfigurationReader
     public static int ReadInt32(IConfigurationSection key) =>
         int.TryParse(ReadString(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be a whole number");
 
+    /// <inheritdoc cref="ReadInt32"/>
+    public static long ReadInt64(IConfigurationSection key) =>
+        long.TryParse(ReadString(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
+
     /// <summary>Reads a duration such as <c>90s</c> or <c>00:01:30</c>.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
     public static TimeSpan ReadDuration(IConfigurationSection key) => ParseDuration(key, ReadString(key));
@@ -81,9 +85,6 @@ public static class ConfigurationReader
     // A string from an environment variable replaces an array from a file.
     internal static IEnumerable<string> ReadEntries(IConfigurationSection key) =>
         key.Value is { Length: > 0 } text ? [text] : key.GetChildren().Select(ReadString);
-
-    internal static long ReadInt64(IConfigurationSection key) =>
-        long.TryParse(ReadString(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
 
     internal static T ReadEnum<T>(IConfigurationSection key)
         where T : struct, Enum =>

@@ -33,8 +33,6 @@ internal static class NodeConfiguration
         ["Cluster:Name"] = static (options, key) => options.Cluster.Name = ReadString(key),
         ["Cluster:PreviousSecret"] = static (options, key) => options.Cluster.PreviousSecret = ReadString(key),
         ["Cluster:Timeout"] = static (options, key) => options.Cluster.Timeout = ReadDuration(key),
-        ["Leases:Duration"] = static (options, key) => options.Leases.Duration = ReadDuration(key),
-        ["Leases:LongJobDuration"] = static (options, key) => options.Leases.LongJobDuration = ReadDuration(key),
         ["NewCluster:AddressPools"] = static (options, key) => options.NewCluster.AddressPools = ReadList(key),
         ["NewCluster:AutoLock"] = static (options, key) => options.NewCluster.AutoLock = ReadBoolean(key),
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadInt32(key),
@@ -49,7 +47,6 @@ internal static class NodeConfiguration
         ["Placement:GenericResources"] = static (options, key) => options.Placement.GenericResources = ReadList(key),
         ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadEnum<RebalanceMode>(key),
         ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadBoolean(key),
-        ["Recovery:MinFencingToken"] = static (options, key) => options.Recovery.MinFencingToken = ReadInt64(key),
         ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadBoolean(key),
         ["Storage:IsEphemeral"] = static (options, key) =>
             options.Storage.IsEphemeral = ReadString(key).Length == 0 ? null : ReadBoolean(key),
@@ -63,7 +60,22 @@ internal static class NodeConfiguration
     public static IEnumerable<string> Keys => Setters.Keys;
 
     /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
-    public static void Read(IConfiguration configuration, SwarmNodeOptions options) => Bind(configuration, options, Setters);
+    public static void Read(IConfiguration configuration, SwarmNodeOptions options, params string[] featureSections)
+    {
+        var setters = new Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>>(Setters, StringComparer.OrdinalIgnoreCase);
+        foreach (string section in featureSections)
+        {
+            setters[section] = static (_, _) => { };
+        }
+
+        Bind(configuration, options, setters);
+    }
+
+    /// <summary>Checks whether a name is a top-level key that the node does not use.</summary>
+    public static bool IsFreeSection(string name) =>
+        !string.IsNullOrEmpty(name)
+        && !name.Contains(':', StringComparison.Ordinal)
+        && !Keys.Any(key => key.Split(':')[0].Equals(name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Rejects a variable such as <c>Swarm_Peers</c>. Otherwise each host would silently create its own cluster.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the name of a variable has only one underscore.</exception>

@@ -13,18 +13,11 @@ public sealed class NodeRecoveryOptions
     public bool ForceNewCluster { get; set; }
 
     /// <summary>
-    /// Gets or sets whether this host starts no jobs, keys, leader-only work and replicas until a backup has been restored into its
-    /// cluster. So no key starts without its checkpoint. Locks and enqueueing do not wait. Set it on all hosts.
+    /// Gets or sets whether this host holds back its declared replicas until a backup has been restored into its cluster. Features
+    /// should hold back their own work too, so that nothing starts without its data. Set it on all hosts.
     /// </summary>
     /// <value>Default: false.</value>
     public bool WaitsForRestore { get; set; }
-
-    /// <summary>
-    /// Gets or sets the lowest fencing token for keys, jobs, locks and leader-only work of the whole cluster. After the loss of all state,
-    /// tokens start from the clock. Set this option if your database has a higher token, because a clock was ahead.
-    /// </summary>
-    /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
-    public long MinFencingToken { get; set; }
 
     internal NodeRecoveryOptions Copy() => (NodeRecoveryOptions)MemberwiseClone();
 }

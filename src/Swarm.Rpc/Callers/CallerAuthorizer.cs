@@ -295,7 +295,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         {
             CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
             CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
-            CallerRole.JobClient => allowed.HasFlag(AllowedCallers.JobClient),
+            CallerRole.RestrictedClient => allowed.HasFlag(AllowedCallers.RestrictedClient),
             _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
             CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
             CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
@@ -317,7 +317,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         role switch
         {
             CallerRole.ReadOnlyClient => "a client that may only read",
-            CallerRole.JobClient => "a client that may only enqueue jobs",
+            CallerRole.RestrictedClient => "a restricted client",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
                 "a worker. A program on a worker needs a client file for this. To create it, run on a manager: swarmctl client create",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
@@ -340,7 +340,7 @@ internal static class CallerRoles
             SwarmRoleNames.Worker => CallerRole.Worker,
             SwarmRoleNames.Client => CallerRole.Client,
             SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
-            SwarmRoleNames.JobClient => CallerRole.JobClient,
+            SwarmRoleNames.RestrictedClient => CallerRole.RestrictedClient,
             _ => CallerRole.None,
         };
 
@@ -352,12 +352,13 @@ internal static class CallerRoles
             CallerRole.Worker => SwarmRoleNames.Worker,
             CallerRole.Client => SwarmRoleNames.Client,
             CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
-            CallerRole.JobClient => SwarmRoleNames.JobClient,
+            CallerRole.RestrictedClient => SwarmRoleNames.RestrictedClient,
             _ => "",
         };
 
     /// <summary>Gets whether the caller is a client, and not a node.</summary>
-    public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.JobClient;
+    public static bool IsClient(this CallerRole role) =>
+        role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient;
 }
 
 /// <summary>A simple implementation of <see cref="ICallerIdentity"/>.</summary>

@@ -19,6 +19,6 @@ public enum CallerRole
     /// <summary>A client that may only read.</summary>
     ReadOnlyClient,
 
-    /// <summary>A client that may only enqueue jobs, and read their states.</summary>
-    JobClient,
+    /// <summary>A client that may call only the methods that features open to it.</summary>
+    RestrictedClient,
 }

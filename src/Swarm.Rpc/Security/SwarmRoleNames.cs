@@ -19,8 +19,8 @@ public static class SwarmRoleNames
     /// <summary>The organizational unit of the certificate of a client that may only read.</summary>
     public const string ReadOnlyClient = "swarm-client-read-only";
 
-    /// <summary>The organizational unit of a client that may only enqueue jobs, and read their states.</summary>
-    public const string JobClient = "swarm-client-jobs";
+    /// <summary>The organizational unit of a client that may call only the methods that features open to it.</summary>
+    public const string RestrictedClient = "swarm-client-restricted";
 
     /// <summary>
     /// The common name of root certificates. It is also the server name for calls from a node without a certificate to a manager.

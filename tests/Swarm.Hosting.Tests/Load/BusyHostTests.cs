@@ -186,7 +186,7 @@ public sealed class BusyHostTests : IDisposable
         {
             InstrumentPublished = static (instrument, l) =>
             {
-                if (instrument.Meter.Name == SwarmTelemetry.Jobs)
+                if (instrument.Name.StartsWith("messaging.", StringComparison.Ordinal))
                 {
                     l.EnableMeasurementEvents(instrument);
                 }

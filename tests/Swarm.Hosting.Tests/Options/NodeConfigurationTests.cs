@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests;
 
@@ -17,7 +21,7 @@ public sealed class NodeConfigurationTests
     [InlineData("Peer=a", "'Swarm:Peer' is unknown")]
     [InlineData("Listen=a", "'Swarm:Listen' is unknown. Use Addresses:Listen.")]
     [InlineData("Addresses.Listen=a", "'Swarm:Addresses.Listen' is unknown. Use Addresses:Listen.")]
-    [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration.")]
+    [InlineData("Leases:Duration=6s", "'Swarm:Leases' is unknown")]
     [InlineData("Cluster=a", "'Swarm:Cluster' must be a section")]
     [InlineData("Peers=", "'Swarm:Peers' is empty")]
     [InlineData("Addresses:Listen:0=a", "'Swarm:Addresses:Listen' must have one value")]
@@ -59,6 +63,41 @@ public sealed class NodeConfigurationTests
             typeof(SwarmNodeOptions).GetProperties().Where(static p => p.PropertyType.Name.EndsWith("Options", StringComparison.Ordinal)),
             group => Assert.NotSame(group.GetValue(options), group.GetValue(copy))
         );
+    }
+
+    [Fact]
+    public void AddSwarmNode_LeasesSection_SetsTheLeaseOptions()
+    {
+        Assert.Equal(FailoverBudget.LeaseDuration, new LeaseOptions().Duration);
+        Assert.Equal(TimeSpan.FromSeconds(9), ReadLeases("Leases:Duration=9s").Duration);
+        Assert.Equal(TimeSpan.FromMinutes(2), ReadLeases("leases:LongJobDuration=2m").LongJobDuration);
+        Assert.Equal(5_000_000_000, ReadLeases("Leases:MinFencingToken=5000000000").MinFencingToken);
+    }
+
+    [Theory]
+    [InlineData("Lease:Duration=6s", "'Swarm:Lease' is unknown")]
+    [InlineData("Leases=6s", "'Swarm:Leases' must be a section")]
+    [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration, MinFencingToken.")]
+    [InlineData("Leases:Duration=5s", "LeaseOptions.Duration must be")]
+    [InlineData("Leases:LongJobDuration=5s", "LeaseOptions.LongJobDuration must be")]
+    [InlineData("Leases:MinFencingToken=-1", "LeaseOptions.MinFencingToken must be")]
+    public void AddSwarmNode_WrongLeaseOption_NamesIt(string key, string words) =>
+        Assert.Contains(words, Assert.ThrowsAny<Exception>(() => ReadLeases(key)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void AddSwarmNodeCore_FeatureSectionThatTheNodeUses_Throws() =>
+        Assert.Throws<ArgumentException>(static () =>
+            new ServiceCollection().AddSwarmNodeCore(new ConfigurationBuilder().Build(), "cluster")
+        );
+
+    private static LeaseOptions ReadLeases(string key)
+    {
+        var services = new ServiceCollection();
+        services.AddSwarmNode(new ConfigurationBuilder().AddCommandLine(["Swarm:" + key]).Build().GetSection("Swarm"));
+        services.Configure<SwarmNodeOptions>(static node => node.StateDirectory = "state");
+        using ServiceProvider provider = services.BuildServiceProvider();
+        provider.GetRequiredService<IStartupValidator>().Validate();
+        return provider.GetRequiredService<IOptions<LeaseOptions>>().Value;
     }
 
     private static SwarmNodeOptions Read(string keys)

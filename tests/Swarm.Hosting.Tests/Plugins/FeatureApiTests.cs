@@ -234,6 +234,7 @@ public sealed class FeatureApiTests
         target.RunFor(2);
 
         Assert.Equal("note", Assert.Single(target.State.ResourcesByKind(NoteFeature.Kind)).Id);
+        Assert.False(target.State.Get<Resource>("note")!.Annotations.Labels.ContainsKey("scribble"));
         Assert.Null(target.State.GetByName<Extension>(NoteFeature.DraftKind));
         AssertDegraded(target.Machines[0], "lacks feature 'notes'");
 
@@ -272,6 +273,30 @@ public sealed class FeatureApiTests
         );
 
         AssertDegraded(world.Leader, "feature 'notes': ToBackup failed");
+    }
+
+    [Theory]
+    [InlineData("order-bug", "GetRestoreOrder")]
+    [InlineData("merge-bug", "Merge")]
+    [InlineData("merge-null", "Merge")]
+    [InlineData("merge-write-bug", "Merge")]
+    [InlineData("restored-bug", "OnRestored")]
+    public void Restore_RuleIsBroken_FailsAndNamesTheFeature(string name, string hook)
+    {
+        using NoteWorld source = new NoteWorld().With("leader");
+        source.Add(name);
+        List<Api.Ext.BackupPart> backup = source.Await(
+            source.Caller.RunAsync(() => TenantSampleTests.SaveAsync(source.Leader.Node.Client))
+        );
+        using NoteWorld target = new NoteWorld(seed: 2).With("leader");
+        target.Add(name);
+
+        Fails(StatusCode.Internal, $"feature 'notes' failed in {hook}", () =>
+            target.Await(target.Caller.RunAsync(() => TenantSampleTests.RestoreAsync(target.Leader.Node.Client, backup)))
+        );
+
+        Assert.False(target.Leader.Node.Manager!.IsRestored);
+        AssertDegraded(target.Leader, $"feature 'notes': {hook} failed");
     }
 
     [Fact]

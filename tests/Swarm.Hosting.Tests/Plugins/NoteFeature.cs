@@ -57,6 +57,29 @@ internal sealed class NoteFeature : ManagerFeature
             _ => resource,
         };
 
+    public override long GetRestoreOrder(Resource resource)
+    {
+        resource.Annotations.Labels["scribble"] = "must not be restored";
+        return resource.Id == "order-bug" ? throw new FormatException("bad note") : 0;
+    }
+
+    public override RestoreMerge Merge(Resource stored, Resource restored) =>
+        stored.Id switch
+        {
+            "merge-bug" => throw new FormatException("bad note"),
+            "merge-null" => null!,
+            "merge-write-bug" => new RestoreMerge(static _ => throw new FormatException("bad note")),
+            _ => base.Merge(stored, restored),
+        };
+
+    public override void OnRestored(IStoreTransaction tx, IStoreReader backup)
+    {
+        if (backup.Get<Resource>("restored-bug") is not null)
+        {
+            throw new FormatException("bad note");
+        }
+    }
+
     public override void Configure(FeatureContext context)
     {
         Context = context;

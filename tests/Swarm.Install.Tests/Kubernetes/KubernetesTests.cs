@@ -163,7 +163,7 @@ public sealed class KubernetesTests
 
         await shop.KillAsync(await shop.GetPodsAsync());
         await shop.WaitForPodsAsync(3);
-        Assert.Equal(2, shop.Log.Split("its keys and waiting jobs are lost: add them again").Length - 1);
+        Assert.Equal(2, shop.Log.Split("its stored objects are lost: add them again").Length - 1);
     }
 
     [Fact]

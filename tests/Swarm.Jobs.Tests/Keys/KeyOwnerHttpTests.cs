@@ -156,11 +156,11 @@ public sealed class KeyOwnerHttpTests : IDisposable
             .ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery().AddHttpMessageHandler(static () => new RetryPosition()));
         builder
             .Services.AddFixedIds()
+            .Configure<LeaseOptions>(static leases => leases.Duration = ClaimLimits.MaxLeaseDuration)
             .AddSwarmNode(node =>
             {
                 node.Hostname = name;
                 node.StateDirectory = _temporary.At(name);
-                node.Leases.Duration = ClaimLimits.MaxLeaseDuration;
                 node.Cluster.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
                 node.Cluster.JoinToken = join is null ? "" : NodeWorld.TokensOf(join).Worker;
             })

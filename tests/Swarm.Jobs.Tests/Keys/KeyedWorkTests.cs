@@ -291,7 +291,7 @@ public sealed class KeyedWorkTests : IDisposable
     [Fact]
     public void MinFencingToken_RaisesAllTokens()
     {
-        _world.Application += static node => node.Services.Configure<SwarmNodeOptions>(static o => o.Recovery.MinFencingToken = 1L << 61);
+        _world.Application += static node => node.Services.Configure<LeaseOptions>(static o => o.MinFencingToken = 1L << 61);
 
         Start(keys: 1, hosts: 1);
 

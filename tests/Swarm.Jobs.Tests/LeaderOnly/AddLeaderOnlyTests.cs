@@ -67,9 +67,9 @@ public sealed class AddLeaderOnlyTests : IDisposable
     [InlineData(15.1)]
     public void LeaseDuration_OutOfRange_IsRejected(double seconds)
     {
-        var options = new SwarmNodeOptions { Leases = { Duration = TimeSpan.FromSeconds(seconds) } };
+        var options = new LeaseOptions { Duration = TimeSpan.FromSeconds(seconds) };
 
-        Assert.Contains("from 6 s to 15 s", Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
+        Assert.Contains("from 6 s to 15 s", new LeaseOptions.Validator().Validate(null, options).FailureMessage, StringComparison.Ordinal);
     }
 
     private async Task<long> RunAsync()

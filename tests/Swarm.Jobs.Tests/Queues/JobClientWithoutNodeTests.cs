@@ -23,7 +23,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         using IHost host = builder.Build();
         await host.StartAsync();
         SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
-        ClientFile file = await admin.Clients.CreateForJobsAsync("importer");
+        ClientFile file = await admin.Clients.CreateRestrictedAsync("importer");
         await using ServiceProvider program = new ServiceCollection()
             .AddSwarmJobClient(file)
             .AddJobSender<Mail>()
@@ -60,7 +60,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         await AssertDeniedAsync(() => program.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("a")));
         await AssertDeniedAsync(() => other.Nodes.ListAsync());
         await AssertDeniedAsync(() => other.Work.ListAsync());
-        Assert.True(Assert.Single(await admin.Clients.ListAsync()) is { EnqueueOnly: true, ReadOnly: false });
+        Assert.True(Assert.Single(await admin.Clients.ListAsync()) is { Restricted: true, ReadOnly: false });
         await admin.Clients.RevokeAsync("importer");
         await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("late")));
         await host.StopAsync();

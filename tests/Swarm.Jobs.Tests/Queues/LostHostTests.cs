@@ -318,7 +318,7 @@ public sealed class LostHostTests : IDisposable
     {
         _world.With(
             static _ => { },
-            services => services.Configure<SwarmNodeOptions>(node => node.Leases.LongJobDuration = TimeSpan.FromSeconds(term))
+            services => services.Configure<LeaseOptions>(leases => leases.LongJobDuration = TimeSpan.FromSeconds(term))
         );
         _world.Start().Enqueue("long");
         _world.RunFor(12);

@@ -185,12 +185,12 @@ internal sealed partial class ClaimController : ISuspectSource
         bool IsOver(ClaimEntry claim) =>
             claim.Due <= context.Now
             || (
-                CrashPolicy.IsReplaced(
+                SuspectNodes.IsReplaced(
                     ClaimRecords.FindClaim(context.Head, claim.Id)?.Crashes?.SuspectBuild ?? "",
                     context.Head.All<Node>()
                 )
                 && _index.Hosts.Values.Any(host =>
-                    host.Offers(work) && CrashPolicy.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
+                    host.Offers(work) && SuspectNodes.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
                 )
             );
     }

@@ -66,7 +66,7 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
                 {
                     while (_waiting.TryDequeue(out (ClaimCommand, TaskCompletionSource<ClaimResult> Response) failed))
                     {
-                        failed.Response.SetException(ManagerCalls.IsCallError(e) ? ManagerCalls.ToError(e) : e);
+                        failed.Response.SetException(ManagerCalls.AsCallError(e) ?? e);
                     }
                 }
             }

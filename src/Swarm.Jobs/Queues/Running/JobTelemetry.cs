@@ -15,7 +15,7 @@ internal sealed class JobTelemetry : IDisposable
     private const string Listener = "a listener of metrics or activities";
 
     private static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
-    private static readonly Meter Meter = new(SwarmTelemetry.Jobs);
+    private static readonly Meter Meter = new(SwarmTelemetry.Hosting);
     private static readonly InstrumentAdvice<double> Durations = new()
     {
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting;
-
 namespace Swarm.Jobs;
 
 /// <summary>
@@ -11,7 +9,7 @@ namespace Swarm.Jobs;
 internal sealed record LeaseTimes(TimeSpan Duration)
 {
     /// <summary>The shortest times with which the work continues during an election.</summary>
-    public static readonly LeaseTimes Default = new(new NodeLeaseOptions().Duration);
+    public static readonly LeaseTimes Default = new(new LeaseOptions().Duration);
 
     /// <summary>The time after which a job asks for the long lease.</summary>
     public static readonly TimeSpan LongRunTime = TimeSpan.FromSeconds(10);

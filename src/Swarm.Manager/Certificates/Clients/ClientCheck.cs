@@ -69,7 +69,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
     private void Check(ICallerIdentity caller)
     {
         if (
-            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.JobClient
+            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient
             && !IsAllowed(caller, manager.Writer.Committed)
         )
         {

@@ -76,7 +76,7 @@ internal static class ClientRecords
             // A repeated request has the same key, and so the same id. It gets a new certificate, but the earlier certificate stays valid.
             // So the record describes the certificate that expires last.
             ClientInfo known = Read(stored);
-            if (known.ReadOnly != client.ReadOnly || known.EnqueueOnly != client.EnqueueOnly)
+            if (known.ReadOnly != client.ReadOnly || known.Restricted != client.Restricted)
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,

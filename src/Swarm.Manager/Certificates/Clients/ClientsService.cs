@@ -98,8 +98,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             Id = id,
             Name = request.Name,
-            ReadOnly = request.ReadOnly && !request.EnqueueOnly,
-            EnqueueOnly = request.EnqueueOnly,
+            ReadOnly = request.ReadOnly && !request.Restricted,
+            Restricted = request.Restricted,
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),
             CertificateDigest = PemCertificates.GetDigest(certificate),
@@ -159,7 +159,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private static string DescribeAccess(ClientInfo client) =>
         client switch
         {
-            { EnqueueOnly: true } => "enqueue jobs in",
+            { Restricted: true } => "make restricted calls to",
             { ReadOnly: true } => "read",
             _ => "read and change",
         };
@@ -175,7 +175,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     {
         string unit = request switch
         {
-            { EnqueueOnly: true } => SwarmRoleNames.JobClient,
+            { Restricted: true } => SwarmRoleNames.RestrictedClient,
             { ReadOnly: true } => SwarmRoleNames.ReadOnlyClient,
             _ => SwarmRoleNames.Client,
         };

@@ -11,7 +11,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Server interceptor that removes the join tokens, the credentials for registries and the data of jobs from responses to clients that may
+/// Server interceptor that removes the join tokens, the credentials for registries and private payloads from responses to clients that may
 /// only read. With a join token, such a client could add a manager. With the credentials, it could replace the images of services.
 /// Thread-safe.
 /// </summary>

@@ -30,7 +30,7 @@ internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerSe
     private static bool NeedsRules(AllowedCallers callers) =>
         callers == AllowedCallers.None
         || (
-            (callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.JobClient)) != 0
+            (callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient)) != 0
             && !callers.HasFlag(AllowedCallers.Anyone)
         );
 

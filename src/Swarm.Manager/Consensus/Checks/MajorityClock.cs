@@ -3,7 +3,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// The median of the clocks of the managers. It is the own clock while that is near the median. Of two middle clocks, the earlier one counts,
-/// because a late job does less harm than an early job or a forgotten id. It has no timers. Thread-safe.
+/// because acting late does less harm than acting early or forgetting an id. It has no timers. Thread-safe.
 /// </summary>
 /// <param name="own">The clock of this machine. Its monotonic counter continues the readings of the other clocks.</param>
 internal sealed class MajorityClock(TimeProvider own) : TimeProvider

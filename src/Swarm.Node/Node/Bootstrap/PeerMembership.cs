@@ -23,7 +23,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 {
     /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
     public const string IfAllManagersAreLost =
-        "Check whether a manager still runs on any host. Only if none does, the keys and waiting jobs are lost: "
+        "Check whether a manager still runs on any host. Only if none does, the stored objects are lost: "
         + "then start all hosts again with empty directories";
 
     /// <summary>The time without a manager before <see cref="IfAllManagersAreLost"/> is shown. A normal start or handover is shorter.</summary>

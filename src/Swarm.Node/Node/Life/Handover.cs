@@ -131,7 +131,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
 
         if (manager.Consensus is ManagerConsensus { Members.All.Count: 1 })
         {
-            return "It has the last copy of the state. If its directory is deleted, all keys and waiting jobs are lost";
+            return "It has the last copy of the state. If its directory is deleted, all stored objects are lost";
         }
 
         return $"If the other managers are a majority, they replace it. Otherwise the cluster has no leader. {LeaderForwarding.HowToRecover}";

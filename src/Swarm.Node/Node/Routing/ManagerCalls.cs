@@ -20,15 +20,21 @@ public static class ManagerCalls
     /// <summary>Gets how long to keep retrying before reporting an outage: 10 seconds, which is longer than an election.</summary>
     public static TimeSpan MaxOutage => TimeSpan.FromSeconds(10);
 
+    /// <summary>Converts the exception of a failed, canceled or disconnected call. Returns null for any other, which is a bug.</summary>
+    public static SwarmException? AsCallError(Exception error)
+    {
+        ArgumentNullException.ThrowIfNull(error);
+        return IsCallError(error) ? ToError(error) : null;
+    }
+
     /// <summary>Checks whether an exception comes from a failed, canceled or disconnected call, rather than from a bug.</summary>
-    public static bool IsCallError(Exception error) =>
+    internal static bool IsCallError(Exception error) =>
         error is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException;
 
     /// <summary>Converts an exception that <see cref="IsCallError"/> accepts into one with an error code.</summary>
-    public static SwarmException ToError(Exception error) =>
+    internal static SwarmException ToError(Exception error) =>
         error switch
         {
-            null => throw new ArgumentNullException(nameof(error)),
             SwarmException known => known,
             RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
@@ -38,14 +44,6 @@ public static class ManagerCalls
             RpcException failed => RpcErrors.ToSwarmException(failed),
             _ => new SwarmException(SwarmErrorCode.Unavailable, "the connection to the manager was closed", error),
         };
-
-    /// <summary>Gets the delay before the next attempt, which doubles from 20 ms up to 250 ms.</summary>
-    /// <param name="failures">The number of consecutive failures, at least 1.</param>
-    public static TimeSpan GetRetryDelay(int failures)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(failures, 1);
-        return ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures);
-    }
 
     /// <summary>Creates the error for a caller whose attempts have failed for <see cref="MaxOutage"/>.</summary>
     /// <param name="cause">The last attempt's error.</param>
@@ -81,7 +79,7 @@ public static class ManagerCalls
             catch (Exception e) when (IsCallError(e))
             {
                 started ??= time.GetTimestamp();
-                await Task.Delay(GetRetryDelay(failures), time, cancellationToken);
+                await Task.Delay(ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures), time, cancellationToken);
                 SwarmException error = ToError(e);
                 if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started.Value) >= MaxOutage)
                 {

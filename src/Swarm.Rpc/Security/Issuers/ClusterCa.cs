@@ -136,7 +136,7 @@ public sealed class ClusterCa
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
-        if (unit is not (SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.JobClient))
+        if (unit is not (SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.RestrictedClient))
         {
             throw new ArgumentOutOfRangeException(nameof(unit));
         }

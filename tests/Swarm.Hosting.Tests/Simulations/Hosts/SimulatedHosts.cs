@@ -235,9 +235,12 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             options.Cluster.CanVote = machine != NonVoter;
             options.Secret = "0123456789abcdef0123456789abcdef";
             options.Cluster.Managers = _managers;
-            options.Leases.Duration = lease;
-            options.Leases.LongJobDuration = _longLease;
             options.Storage.IsEphemeral = !HasVolumes;
+        });
+        node.Services.Configure<LeaseOptions>(options =>
+        {
+            options.Duration = lease;
+            options.LongJobDuration = _longLease;
         });
         node.Services.AddSingleton(
             new ManagerConsensusOptions

@@ -222,7 +222,7 @@ public sealed class RolloutTests : IDisposable
         Settle();
 
         Assert.True(_world.WasRecovered);
-        Assert.Equal(3, Platform.History.Split("its keys and waiting jobs are lost: add them again").Length);
+        Assert.Equal(3, Platform.History.Split("its stored objects are lost: add them again").Length);
     }
 
     [Fact]

@@ -1,26 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
-using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+namespace Swarm.Jobs;
 
-namespace Swarm.Core;
-
-/// <summary>The crash-loop thresholds and durations shared by all work that runs inside an application's process. Thread-safe.</summary>
+/// <summary>The crash-loop thresholds and durations for jobs and keys. A test keeps them equal to those for replicas.</summary>
 /// <remarks>
 /// Work that loses its host becomes a suspect, and restarts on probation. If it keeps losing hosts, it is isolated, and then quarantined.
 /// Timestamps are Unix time in milliseconds.
 /// </remarks>
-[Experimental("SWARM001")]
-public static class CrashPolicy
+internal static class CrashPolicy
 {
-    /// <summary>The number of crashes after which work is failed or quarantined.</summary>
-    public const int MaxCrashes = 3;
-
     /// <summary>The number of lost hosts after which a suspect is isolated, so that the next crash identifies the culprit.</summary>
-    public const int IsolateAfter = MaxCrashes - 1;
+    public const int IsolateAfter = ClaimLimits.MaxDeaths - 1;
 
-    private const int MaxBuildLength = 63;
     private const uint MaxDoublings = 4;
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
 
@@ -44,20 +34,5 @@ public static class CrashPolicy
     {
         double minutes = 15 * Math.Pow(4, number - 1.0) / Math.Pow(2, doublings);
         return TimeSpan.FromMinutes(Math.Clamp(Math.Round(minutes), 2, TimeSpan.MinutesPerDay));
-    }
-
-    /// <summary>Gets an opaque id of a node's application build, to store with a suspect. Empty if it is unknown.</summary>
-    public static string GetBuild(Node? node) =>
-        node?.Description?.Engine?.Labels.GetValueOrDefault(NodeVersions.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
-
-    /// <summary>Gets whether a deployment has replaced a build on all nodes that are running or can return.</summary>
-    /// <param name="build">The result of <see cref="GetBuild"/> for the node that crashed. An unknown build is never replaced.</param>
-    /// <param name="nodes">All nodes in the cluster.</param>
-    public static bool IsReplaced(string build, IEnumerable<Node> nodes)
-    {
-        ArgumentNullException.ThrowIfNull(build);
-        ArgumentNullException.ThrowIfNull(nodes);
-        return build.Length > 0
-            && !nodes.Any(node => GetBuild(node) == build && !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down));
     }
 }

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
+using static Swarm.Hosting.ConfigurationReader;
+
+namespace Swarm.Jobs;
+
+/// <summary>Configures the lease under which a host holds its jobs, keys, locks and leader-only work. Not thread-safe.</summary>
+/// <remarks>Use <c>services.Configure</c>, or the node's <c>Leases</c> configuration section. Validated when the host starts.</remarks>
+public sealed class LeaseOptions
+{
+    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(6);
+
+    private static readonly Dictionary<string, Action<LeaseOptions, IConfigurationSection>> Setters = new()
+    {
+        [nameof(Duration)] = static (options, key) => options.Duration = ReadDuration(key),
+        [nameof(LongJobDuration)] = static (options, key) => options.LongJobDuration = ReadDuration(key),
+        [nameof(MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadInt64(key),
+    };
+
+    /// <summary>
+    /// Gets or sets how long other hosts wait before taking over a failed host's work. If no manager responds for two thirds of this
+    /// time, the work is asked to stop, and then has one fifth of this time to finish.
+    /// </summary>
+    /// <value>Default: 6 s. From 6 s to 15 s. Each host can use a different value.</value>
+    public TimeSpan Duration { get; set; } = MinDuration;
+
+    /// <summary>
+    /// Gets or sets the <see cref="Duration"/> for jobs that have run for 10 s. They keep running without a manager for two thirds of
+    /// this time. If their host really is lost, they wait the full time before running again.
+    /// </summary>
+    /// <value>Default: 45 s. From <see cref="Duration"/> to 1 hour.</value>
+    public TimeSpan LongJobDuration { get; set; } = TimeSpan.FromSeconds(45);
+
+    /// <summary>
+    /// Gets or sets the lowest fencing token for the whole cluster. If all state is lost, tokens restart from the clock, so set this if
+    /// a fast clock left a higher token in your database.
+    /// </summary>
+    /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
+    public long MinFencingToken { get; set; }
+
+    internal void Read(IConfiguration section) => Bind(section, this, Setters);
+
+    internal sealed class Validator : IValidateOptions<LeaseOptions>
+    {
+        public ValidateOptionsResult Validate(string? name, LeaseOptions options)
+        {
+            if (options.Duration < MinDuration || options.Duration > ClaimLimits.MaxLeaseDuration)
+            {
+                return ValidateOptionsResult.Fail("LeaseOptions.Duration must be from 6 s to 15 s");
+            }
+
+            if (options.LongJobDuration < options.Duration || options.LongJobDuration > ClaimLimits.MaxLongLeaseDuration)
+            {
+                return ValidateOptionsResult.Fail("LeaseOptions.LongJobDuration must be from Duration to 1 hour");
+            }
+
+            return options.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken
+                ? ValidateOptionsResult.Success
+                : ValidateOptionsResult.Fail("LeaseOptions.MinFencingToken must be from 0 to 2^62");
+        }
+    }
+}
