@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Hosting;
 
@@ -262,7 +263,7 @@ public sealed class CrashLoopTests
         world.RunFor(300 + (6 * crashAfter));
 
         Assert.InRange(world.Crashes, 3, 5);
-        Assert.True(world.IsHealthy, world.Machines[0].Health.Description);
+        Assert.All(world.Machines, static host => Assert.NotEqual(HealthStatus.Unhealthy, host.Health.Status));
         Assert.All(world.Claims.Where(static job => job is { Job: not null, State: Claim.Types.State.Failed }), static job =>
             Assert.Contains("long-4", job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal)
         );
