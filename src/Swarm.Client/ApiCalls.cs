@@ -54,6 +54,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Recovery.RecoveryClient Recovery { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.Sandboxes.SandboxesClient Sandboxes { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>

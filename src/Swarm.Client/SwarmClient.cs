@@ -71,6 +71,7 @@ public partial class SwarmClient : IAsyncDisposable
         Drains = new DrainOperations(nodes, services, tasks, calls);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
+        Sandboxes = new SandboxOperations(calls, this);
     }
 
     /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
@@ -141,6 +142,9 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations for the container images of the nodes.</summary>
     public virtual ImageOperations Images { get; }
+
+    /// <summary>Gets the operations for sandboxes and warm pools.</summary>
+    public virtual SandboxOperations Sandboxes { get; }
 
     /// <summary>Runs an idempotent operation, and retries it for about 30 seconds if an election or a lost manager interrupts it.</summary>
     /// <remarks>Use it to read a stream through <see cref="Invoker"/>. The client's own methods already retry.</remarks>

@@ -30,4 +30,7 @@ public sealed class TaskExitException : Exception
 
     /// <summary>The exit code.</summary>
     public int ExitCode { get; }
+
+    /// <summary>Gets whether the work was killed for exceeding its memory limit. Default: false.</summary>
+    public bool IsOutOfMemory { get; init; }
 }

@@ -39,6 +39,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         "swarm.ext.v1.Peer",
         "swarm.ext.v1.Rebalancing",
         "swarm.ext.v1.Revisions",
+        "swarm.ext.v1.Sandboxes",
     ];
 
     // The cluster keeps one receipt per session. Reusing sessions keeps a busy client from evicting the receipts that retries need.

@@ -11,7 +11,7 @@ using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
-public class TaskOperations : ObjectOperations<ClusterTask, Filters>
+public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected TaskOperations()

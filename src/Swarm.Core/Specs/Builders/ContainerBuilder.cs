@@ -7,7 +7,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 namespace Swarm.Core;
 
 /// <summary>Sets the options of containers. <see cref="ServiceBuilder.Container"/> creates it. Not thread-safe.</summary>
-public sealed class ContainerBuilder
+public sealed partial class ContainerBuilder
 {
     /// <summary>The test that disables the health check of the image.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>

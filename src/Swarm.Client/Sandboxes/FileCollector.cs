@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Client;
+
+/// <summary>One attempt to collect a finished run's files, within the caller's limits. Not thread-safe.</summary>
+internal sealed class FileCollector(RunOptions options)
+{
+    private const int MaxEntries = 10_000;
+
+    private long _bytes;
+    private int _entries;
+
+    public Dictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
+
+    public Dictionary<string, string> Skipped { get; } = new(StringComparer.Ordinal);
+
+    public async Task CollectAsync(string root, IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await foreach (TaskFile file in files)
+            {
+                string path = LocalFiles.Join(root, file.Path);
+                if (FindExceededLimit(file) is { } limit)
+                {
+                    // Skipping ahead would still transfer the file, and a sparse one can be terabytes long.
+                    Skipped[root] = $"collection stopped at '{path}', which exceeds {limit}";
+                    Skipped[path] = $"it exceeds {limit}";
+                    return;
+                }
+
+                _entries++;
+                _bytes += file.Length;
+                if (await StoreAsync(root, path, file, cancellationToken) is { } reason)
+                {
+                    Skipped[path] = reason;
+                }
+            }
+        }
+        catch (SwarmException e) when (e is { Code: SwarmErrorCode.NotFound or SwarmErrorCode.InvalidArgument, Reason: not TaskChannel.TaskGoneReason })
+        {
+            Skipped[root] = e.Message;
+        }
+        catch (PathTooLongException)
+        {
+            Skipped[root] = "collection stopped at a path that is too long for the local disk";
+        }
+    }
+
+    private string? FindExceededLimit(TaskFile file) =>
+        file switch
+        {
+            _ when _entries >= MaxEntries => $"the limit of {MaxEntries} entries",
+            _ when file.Length > options.MaxCollectedBytes - _bytes => $"RunOptions.MaxCollectedBytes ({options.MaxCollectedBytes})",
+            _ when file.Length > Array.MaxLength && options.OutputDirectory is null => "the size of an array. Set RunOptions.OutputDirectory",
+            _ => null,
+        };
+
+    private async Task<string?> StoreAsync(string root, string path, TaskFile file, CancellationToken cancellationToken)
+    {
+        if (options.OutputDirectory is { } directory)
+        {
+            return await LocalFiles.SaveAsync(file, Path.Join(directory, Path.GetFileName(root.TrimEnd('/'))), cancellationToken);
+        }
+
+        if (file.Kind == TaskFileKind.File)
+        {
+            byte[] content = new byte[file.Length];
+            await file.Content.CopyToAsync(new MemoryStream(content), cancellationToken);
+            Files[path] = content;
+        }
+
+        return file.Kind == TaskFileKind.Other ? LocalFiles.LinkReason : null;
+    }
+}

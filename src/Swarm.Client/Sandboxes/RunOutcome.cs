@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Client;
+
+/// <summary>Why a run, a command or a sandbox is no longer running.</summary>
+public enum RunOutcome
+{
+    /// <summary>The program exited, with any exit code.</summary>
+    Exited,
+
+    /// <summary>The program was killed because it exceeded its timeout.</summary>
+    TimedOut,
+
+    /// <summary>The program was killed because it exceeded its memory limit.</summary>
+    OutOfMemory,
+
+    /// <summary>The program could not be started, for example because its image is missing or no node had room for it.</summary>
+    FailedToStart,
+
+    /// <summary>The program was canceled or removed, it expired, or its node was drained.</summary>
+    Canceled,
+
+    /// <summary>The node rebooted, was removed or stayed down. The program may have run in part or in full.</summary>
+    NodeLost,
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.ObjectModel;
+
+namespace Swarm.Client;
+
+/// <summary>The result of a run, or of a command in a sandbox. Immutable.</summary>
+public sealed class RunResult
+{
+    /// <summary>Gets why the program is no longer running.</summary>
+    public RunOutcome Outcome { get; init; }
+
+    /// <summary>Gets the exit code, 128 plus the signal number if the program was killed, or -1 if there is none.</summary>
+    public int ExitCode { get; init; }
+
+    /// <summary>Gets whether the program exited with code 0.</summary>
+    public bool IsSuccess => Outcome == RunOutcome.Exited && ExitCode == 0;
+
+    /// <summary>Gets the explanation for any outcome other than <see cref="RunOutcome.Exited"/>.</summary>
+    public string Message { get; init; } = "";
+
+    /// <summary>Gets how long the program ran, excluding scheduling, image pulls and file transfers.</summary>
+    public TimeSpan Duration { get; init; }
+
+    /// <summary>Gets the standard output.</summary>
+    public RunOutput StandardOutput { get; init; } = new();
+
+    /// <summary>Gets the standard error.</summary>
+    public RunOutput StandardError { get; init; } = new();
+
+    /// <summary>Gets the collected files by their path in the task. Empty if <see cref="RunOptions.OutputDirectory"/> is set.</summary>
+    public IReadOnlyDictionary<string, byte[]> Files { get; init; } = ReadOnlyDictionary<string, byte[]>.Empty;
+
+    /// <summary>Gets the paths that were not collected, each with its reason.</summary>
+    public IReadOnlyDictionary<string, string> SkippedFiles { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>Summarizes the outcome, for logs.</summary>
+    /// <returns>One line, without the output.</returns>
+    public override string ToString() => Outcome == RunOutcome.Exited ? $"Exited with code {ExitCode}" : $"{Outcome}: {Message}";
+}

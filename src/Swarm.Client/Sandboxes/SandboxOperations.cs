@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Client.Internal;
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>Creates, finds and removes sandboxes and warm pools. IDs are case-sensitive and always match exactly. Thread-safe.</summary>
+public class SandboxOperations
+{
+    private const string Unsupported = "the leader cannot manage runs or sandboxes";
+
+    private readonly ApiCalls _calls;
+    private readonly SwarmClient _client;
+
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
+    protected SandboxOperations()
+        : this(null!, null!) { }
+
+    internal SandboxOperations(ApiCalls calls, SwarmClient client)
+    {
+        _calls = calls;
+        _client = client;
+    }
+
+    /// <summary>Gets the sandbox with an ID, creating it if necessary, and waits until it is ready.</summary>
+    /// <param name="id">From 1 to 256 characters, without control characters.</param>
+    /// <param name="sandbox">What to run. An existing sandbox keeps its own labels and lifetime.</param>
+    /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
+    /// <returns>The ready sandbox.</returns>
+    /// <exception cref="SandboxStoppedException">It has exited or is lost. Or it failed to start, and the next call tries again.</exception>
+    /// <exception cref="SwarmException">The spec is invalid, or the ID is in use with a different spec (AlreadyExists).</exception>
+    public virtual async Task<Sandbox> GetOrCreateAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        SandboxSpec spec = await BuildAsync(sandbox, isRun: false, cancellationToken);
+        spec.InputHash = await sandbox.Inputs.HashAsync(cancellationToken);
+        return await OpenAsync(new CreateSandboxRequest { Id = id, Spec = spec }, sandbox.Inputs, cancellationToken);
+    }
+
+    /// <summary>Gets the sandbox with an ID, claiming it from a warm pool if necessary. An empty pool causes a cold start.</summary>
+    /// <param name="pool">The pool's name.</param>
+    /// <param name="id">From 1 to 256 characters, without control characters.</param>
+    /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
+    /// <returns>The ready sandbox, which no other ID has used.</returns>
+    /// <exception cref="SandboxStoppedException">It has exited or is lost. Or it failed to start, and the next call tries again.</exception>
+    /// <exception cref="SwarmException">There is no such pool (NotFound), or the ID is in use elsewhere (AlreadyExists).</exception>
+    public virtual Task<Sandbox> ClaimAsync(string pool, string id, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        return OpenAsync(new CreateSandboxRequest { Id = id, Pool = pool }, SandboxInput.None, cancellationToken);
+    }
+
+    /// <summary>Finds a sandbox or a run in any state. This does not count as activity.</summary>
+    /// <param name="id">The exact ID.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The sandbox, or null if there is none.</returns>
+    public virtual async Task<Sandbox?> FindAsync(string id, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
+            return ToHandle(await CallAsync(_calls.Sandboxes.GetSandboxAsync(request, cancellationToken: cancellationToken)));
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Lists sandboxes in any state, except for unclaimed pool instances. This does not count as activity.</summary>
+    /// <param name="options">The filters. Default: all sandboxes, and no runs.</param>
+    /// <param name="cancellationToken">Stops the listing.</param>
+    /// <returns>The sandboxes, in no particular order.</returns>
+    public virtual async IAsyncEnumerable<Sandbox> ListAsync(SandboxListOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        options ??= new SandboxListOptions();
+        string token = "";
+        do
+        {
+            var request = new ListSandboxesRequest { Labels = { options.Labels }, IncludeRuns = options.IncludeRuns, PageToken = token };
+            ListSandboxesResponse page = await CallAsync(_calls.Sandboxes.ListSandboxesAsync(request, cancellationToken: cancellationToken));
+            foreach (SandboxInfo info in page.Sandboxes)
+            {
+                yield return ToHandle(info);
+            }
+
+            token = page.NextPageToken;
+        } while (token.Length > 0);
+    }
+
+    /// <summary>Kills a sandbox or a run, deletes its files and frees its ID.</summary>
+    /// <param name="id">The exact ID.</param>
+    /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
+    /// <returns>Whether it existed. The node cleans up in the background.</returns>
+    public virtual async Task<bool> RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+        (await CallAsync(_calls.Sandboxes.RemoveSandboxAsync(new() { Id = id }, cancellationToken: cancellationToken))).Existed;
+
+    /// <summary>Creates or updates a warm pool, which fills in the background. Claimed sandboxes are never affected.</summary>
+    /// <param name="name">From 1 to 256 characters, without control characters.</param>
+    /// <param name="sandbox">What each instance runs. It cannot have input files.</param>
+    /// <param name="size">How many unclaimed instances to keep, from 0 to 10,000.</param>
+    /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
+    /// <returns>The pool's status.</returns>
+    public virtual async Task<SandboxPoolInfo> SetPoolAsync(string name, SandboxBuilder sandbox, int size, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(size);
+        var request = new SetSandboxPoolRequest { Name = name, Spec = await BuildAsync(sandbox, isRun: false, cancellationToken), Size = (uint)size };
+        return await CallAsync(_calls.Sandboxes.SetPoolAsync(request, cancellationToken: cancellationToken));
+    }
+
+    /// <summary>Lists the warm pools, with their ready instances and any startup problem.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The pools, by name.</returns>
+    public virtual async Task<IReadOnlyList<SandboxPoolInfo>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
+        (await CallAsync(_calls.Sandboxes.ListPoolsAsync(new(), cancellationToken: cancellationToken))).Pools;
+
+    /// <summary>Removes a warm pool and its unclaimed instances.</summary>
+    /// <param name="name">The pool's name.</param>
+    /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
+    /// <returns>Whether it existed.</returns>
+    public virtual async Task<bool> RemovePoolAsync(string name, CancellationToken cancellationToken = default) =>
+        (await CallAsync(_calls.Sandboxes.RemovePoolAsync(new() { Name = name }, cancellationToken: cancellationToken))).Existed;
+
+    internal async Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
+        SandboxSpec spec = await BuildAsync(run, isRun: true, cancellationToken);
+        if (options.Id is not null)
+        {
+            ArgumentException.ThrowIfNullOrEmpty(options.Id);
+            spec.InputHash = await run.Inputs.HashAsync(cancellationToken);
+        }
+
+        SandboxSession session = await CreateAsync(new CreateSandboxRequest { Id = options.Id ?? "", Spec = spec }, cancellationToken);
+        try
+        {
+            return await AttachAsync(session, run, options, cancellationToken);
+        }
+        finally
+        {
+            if (options.Id is null)
+            {
+                await session.CleanUpAsync(session.RemoveAsync);
+            }
+        }
+    }
+
+    private static Task<T> CallAsync<T>(Grpc.Core.AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, Unsupported);
+
+    private async Task<RunResult> AttachAsync(SandboxSession session, SandboxBuilder run, RunOptions options, CancellationToken cancellationToken)
+    {
+        string taskId = session.Info.TaskId;
+        var output = new OutputReader(_calls, taskId, commandId: "", options.StandardOutput, options.StandardError);
+        FileCollector? files = null;
+        try
+        {
+            await session.StartAsync(run.Inputs, options.Progress, cancellationToken);
+            await session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
+
+            // The node only knows that it was told to stop the task. The managers know why.
+            if (output.ToResult().Outcome == RunOutcome.Canceled)
+            {
+                await session.RefreshAsync(0, cancellationToken);
+                session.ThrowIfGone();
+            }
+
+            if (output.HasStarted)
+            {
+                await session.OnNodeAsync(CollectAsync, cancellationToken);
+            }
+        }
+        catch (SandboxStoppedException e)
+        {
+            output.Interrupt(e.Outcome, e.Message);
+        }
+
+        return output.ToResult(files);
+
+        async Task CollectAsync()
+        {
+            files = new FileCollector(options);
+            foreach (string path in run.CollectedPaths)
+            {
+                await files.CollectAsync(path, _client.Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken);
+            }
+        }
+    }
+
+    private async Task<Sandbox> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken)
+    {
+        SandboxSession session = await CreateAsync(request, cancellationToken);
+        try
+        {
+            if (input.Sources.Count > 0)
+            {
+                await session.StartAsync(input, progress: null, cancellationToken);
+            }
+
+            await session.WaitUntilReadyAsync(cancellationToken);
+            return new Sandbox(_client, session);
+        }
+        catch (SandboxStoppedException e) when (e.Outcome == RunOutcome.FailedToStart)
+        {
+            // Nobody has used it, so nothing is lost, and a brief shortage of room must not lock its user out.
+            await session.CleanUpAsync(session.RemoveAsync);
+            throw;
+        }
+    }
+
+    private async Task<SandboxSession> CreateAsync(CreateSandboxRequest request, CancellationToken cancellationToken) =>
+        new(_calls, await CallAsync(_calls.Sandboxes.CreateSandboxAsync(request, cancellationToken: cancellationToken)));
+
+    private async Task<SandboxSpec> BuildAsync(SandboxBuilder sandbox, bool isRun, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(sandbox);
+        SandboxSpec spec = sandbox.Build(isRun);
+        spec.Task = (await new ReferenceResolver(_calls).ResolveAsync(new ServiceSpec { Task = spec.Task }, cancellationToken)).Task;
+        return spec;
+    }
+
+    private Sandbox ToHandle(SandboxInfo info) => new(_client, new SandboxSession(_calls, info));
+}

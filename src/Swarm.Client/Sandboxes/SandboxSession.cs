@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Client.Internal;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using State = Swarm.Api.Ext.SandboxInfo.Types.State;
+
+namespace Swarm.Client;
+
+/// <summary>
+/// A client's view of one run or sandbox. The managers decide whether it still exists, and its node does the work. Thread-safe.
+/// </summary>
+internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
+{
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(2);
+
+    // Bounds the retries if the managers see a healthy node that this client cannot reach.
+    private static readonly TimeSpan MaxUnexplainedOutage = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly SandboxReference _reference = new() { Id = created.Id, TaskId = created.TaskId };
+    private volatile SandboxInfo _info = created;
+
+    public ApiCalls Calls => calls;
+
+    public SandboxInfo Info => _info;
+
+    private string Name => $"{(Info.IsRun ? "run" : "sandbox")} '{Info.Id}'";
+
+    public Task RefreshAsync(ulong afterVersion, CancellationToken cancellationToken) =>
+        UpdateAsync(calls.Sandboxes.GetSandboxAsync(new() { Sandbox = _reference, AfterVersion = afterVersion }, cancellationToken: cancellationToken));
+
+    public Task RenewAsync(Google.Protobuf.WellKnownTypes.Duration? lifetime, CancellationToken cancellationToken) =>
+        UpdateAsync(calls.Sandboxes.RenewSandboxAsync(new() { Sandbox = _reference, Lifetime = lifetime }, cancellationToken: cancellationToken));
+
+    public Task RemoveAsync(CancellationToken cancellationToken) =>
+        ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
+
+    /// <summary>Runs a cleanup step whose failure must not hide the caller's result. The cluster's own deadlines back it up.</summary>
+    public async Task CleanUpAsync(Func<CancellationToken, Task> step)
+    {
+        using var timeout = new CancellationTokenSource(CleanupTimeout, calls.Time);
+        try
+        {
+            await step(timeout.Token);
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException or ObjectDisposedException)
+        {
+            System.Diagnostics.Activity.Current?.AddException(e);
+        }
+    }
+
+    /// <summary>Waits for a node, and delivers the input unless another caller already has.</summary>
+    public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
+    {
+        while (Info.State == State.Pending)
+        {
+            progress?.Report($"Waiting for a node: {Info.Message}");
+            await RefreshAsync(Info.Version, cancellationToken);
+        }
+
+        if (Info.State is State.Starting or State.Unreachable)
+        {
+            await OnNodeAsync(SendAsync, cancellationToken);
+        }
+
+        async Task SendAsync()
+        {
+            await using TaskChannel channel = await calls.OpenAsync(new TaskRequest { TaskId = Info.TaskId, Start = true }, cancellationToken);
+            while (await channel.ReadAsync(cancellationToken) is { } frame)
+            {
+                if (frame.Accepted)
+                {
+                    await channel.SendFilesAsync(input.Files.ToAsyncEnumerable(), cancellationToken);
+                    await channel.SendInputAsync(input.StandardInput, cancellationToken);
+                }
+                else
+                {
+                    progress?.Report(frame.Progress);
+                }
+            }
+        }
+    }
+
+    public async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
+    {
+        while (Info.State != State.Running)
+        {
+            ThrowIfStopped();
+            await RefreshAsync(Info.Version, cancellationToken);
+        }
+    }
+
+    /// <summary>Retries an idempotent operation until the node answers, or the managers give up on the task.</summary>
+    public async Task OnNodeAsync(Func<Task> operation, CancellationToken cancellationToken)
+    {
+        long outageStart = calls.Time.GetTimestamp();
+        for (int failures = 1; ; failures++)
+        {
+            ThrowIfGone();
+            long attemptStart = calls.Time.GetTimestamp();
+            try
+            {
+                await operation();
+                return;
+            }
+            catch (SwarmException e) when (IsInterruption(e))
+            {
+                bool wasConnected = calls.Time.GetElapsedTime(attemptStart) > CallRetry.MaxWait;
+                if ((await TryRefreshAsync(cancellationToken) && Info.State == State.Unreachable) || wasConnected)
+                {
+                    outageStart = calls.Time.GetTimestamp();
+                }
+
+                ThrowIfGone();
+                if (calls.Time.GetElapsedTime(outageStart) > MaxUnexplainedOutage)
+                {
+                    throw;
+                }
+            }
+
+            await Task.Delay(ExponentialBackoff.GetDelay(MinRetryDelay, MaxRetryDelay, failures), calls.Time, cancellationToken);
+        }
+    }
+
+    /// <summary>Like <see cref="OnNodeAsync"/>, for an operation that needs the main program to be running.</summary>
+    public async Task OnRunningTaskAsync(Func<Task> operation, CancellationToken cancellationToken)
+    {
+        await WaitUntilReadyAsync(cancellationToken);
+        try
+        {
+            await OnNodeAsync(operation, cancellationToken);
+        }
+        catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
+        {
+            // The node knows first, so give its report time to reach the managers.
+            await RefreshAsync(Info.Version, cancellationToken);
+            ThrowIfStopped();
+            throw new SandboxStoppedException($"{Name} has stopped", e);
+        }
+    }
+
+    /// <summary>Throws if the managers have no result to offer from the node.</summary>
+    public void ThrowIfGone()
+    {
+        if (Info is { State: State.Lost } or { Exit.Outcome: TaskExit.Types.Outcome.FailedToStart } or { NodeId.Length: 0 })
+        {
+            ThrowIfStopped();
+        }
+    }
+
+    public void ThrowIfStopped()
+    {
+        if (Info is not { Exit: { } exit } info)
+        {
+            return;
+        }
+
+        var outcome = (RunOutcome)exit.Outcome;
+        string message = outcome switch
+        {
+            _ when info.IsRun => info.Message,
+            RunOutcome.FailedToStart => $"{Name} failed to start: {info.Message}",
+            RunOutcome.NodeLost => $"{Name} is lost: {info.Message}. Remove it to start a new one with this ID",
+            RunOutcome.Exited => $"{Name} has stopped because its main program exited with code {exit.ExitCode}. Check its logs, and remove it to start a new one with this ID",
+            _ => $"{Name} has stopped: {info.Message}. Remove it to start a new one with this ID",
+        };
+        throw new SandboxStoppedException(message) { Outcome = outcome };
+    }
+
+    /// <summary>Refreshes the status if there is a leader. Nodes can be reached without one.</summary>
+    public async Task<bool> TryRefreshAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await RefreshAsync(0, cancellationToken);
+            return true;
+        }
+        catch (SwarmException e) when (CallRetry.IsUnavailable(e) || e.Code == SwarmErrorCode.DeadlineExceeded)
+        {
+            return false;
+        }
+    }
+
+    public static bool IsInterruption(SwarmException error) => CallRetry.IsUnavailable(error) || error.Reason == TaskChannel.TaskGoneReason;
+
+    private async Task UpdateAsync(Grpc.Core.AsyncUnaryCall<SandboxInfo> call)
+    {
+        try
+        {
+            _info = await ApiCalls.CallAsync(call);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        {
+            throw new SandboxStoppedException($"{Name} was removed or has expired", e) { Outcome = RunOutcome.Canceled };
+        }
+    }
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>Moves task files to and from the caller's disk. Names that come from a task are untrusted.</summary>
+internal static class LocalFiles
+{
+    public const string LinkReason = "it is a link or a special file";
+
+    private const UnixFileMode OwnerAccess = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode ExecutableMode = (UnixFileMode)0b111_101_101;
+
+    public static void CheckTaskPath(string path, [CallerArgumentExpression(nameof(path))] string? name = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path, name);
+        if (path.Contains('\0', StringComparison.Ordinal) || path.Split('/').Contains(".."))
+        {
+            throw new ArgumentException($"The path '{ForeignText.Clean(path)}' must not contain '..' or a null character.", name);
+        }
+    }
+
+    public static bool IsBelowRoot(string relativePath) =>
+        relativePath.Length == 0
+        || (!relativePath.Contains('\0', StringComparison.Ordinal) && !relativePath.Split('/').Any(static part => part is "" or "." or ".."));
+
+    public static string Join(string root, string relativePath) => relativePath.Length == 0 ? root : $"{root.TrimEnd('/')}/{relativePath}";
+
+    public static IEnumerable<TaskFile> Read(string localPath, string path)
+    {
+        UnixFileMode mode = OperatingSystem.IsWindows() ? ExecutableMode : File.GetUnixFileMode(localPath);
+        if (!Directory.Exists(localPath))
+        {
+            using FileStream content = File.OpenRead(localPath);
+            yield return new TaskFile(path) { Content = content, Length = content.Length, Mode = mode, ModifiedAt = File.GetLastWriteTimeUtc(localPath) };
+            yield break;
+        }
+
+        yield return new TaskFile(path) { Kind = TaskFileKind.Directory, Mode = mode };
+        foreach (FileSystemInfo child in new DirectoryInfo(localPath).EnumerateFileSystemInfos().OrderBy(static c => c.Name, StringComparer.Ordinal))
+        {
+            // Following a link in an untrusted checkout would hand the application's own files to the task.
+            if (child.LinkTarget is not null)
+            {
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot copy '{child.FullName}' because it is a symbolic link. Remove it, or upload an archive");
+            }
+
+            foreach (TaskFile file in Read(child.FullName, Join(path, child.Name)))
+            {
+                yield return file;
+            }
+        }
+    }
+
+    /// <summary>Saves a downloaded file below a root, and returns null or the reason why it was skipped.</summary>
+    public static async Task<string?> SaveAsync(TaskFile file, string root, CancellationToken cancellationToken)
+    {
+        if (file.Kind == TaskFileKind.Other)
+        {
+            return LinkReason;
+        }
+
+        string target = Path.GetFullPath(root);
+        foreach (string name in file.Path.Split('/', StringSplitOptions.RemoveEmptyEntries))
+        {
+            // Windows gives backslashes, trailing dots and device names a meaning of their own.
+            target = Path.Join(target, name);
+            if (name.IndexOfAny(Path.GetInvalidFileNameChars()) >= 0 || Path.GetFullPath(target) != target || new FileInfo(target).LinkTarget is not null)
+            {
+                return "its local path is invalid, or passes through a symbolic link";
+            }
+        }
+
+        string directory = file.Kind == TaskFileKind.Directory ? target : Path.GetDirectoryName(target)!;
+        Directory.CreateDirectory(directory);
+        if (file.Kind == TaskFileKind.File)
+        {
+            await WriteAsync(file, Path.Join(directory, $".{Path.GetRandomFileName()}"), target, cancellationToken);
+        }
+
+        return null;
+    }
+
+    private static async Task WriteAsync(TaskFile file, string temporary, string target, CancellationToken cancellationToken)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = (file.Mode & ExecutableMode) | OwnerAccess;
+        }
+
+        try
+        {
+            await using (var output = new FileStream(temporary, options))
+            {
+                await file.Content.CopyToAsync(output, cancellationToken);
+            }
+
+            File.Move(temporary, target, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(temporary);
+        }
+    }
+}

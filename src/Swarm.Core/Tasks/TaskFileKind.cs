@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Core;
+
+/// <summary>The type of a <see cref="TaskFile"/>.</summary>
+public enum TaskFileKind
+{
+    /// <summary>A regular file.</summary>
+    File,
+
+    /// <summary>A directory.</summary>
+    Directory,
+
+    /// <summary>A link, device, socket or pipe. It is listed, but never followed or copied.</summary>
+    Other,
+}

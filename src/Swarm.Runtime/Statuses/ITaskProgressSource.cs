@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Runtime;
+
+/// <summary>A controller that reports the progress of a slow preparation, such as an image pull.</summary>
+public interface ITaskProgressSource
+{
+    /// <summary>Gets one line for display, or null. The agent reads it from any thread while a client is waiting.</summary>
+    string? Progress { get; }
+}
