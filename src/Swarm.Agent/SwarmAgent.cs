@@ -42,6 +42,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly StatusReporter _reporter;
     private readonly LogPublisher _logs;
     private readonly RequestFollower _requests;
+    private readonly TaskStreamListener _streams;
     private readonly LoadMeter _load;
     private readonly NodeDependencies _dependencies;
     private readonly NodeVolumes _volumes;
@@ -114,6 +115,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _reporter = new StatusReporter(options, _mailbox, _logger);
         _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
         _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
+        _streams = new TaskStreamListener(options, _tasks, connector, managers, mailboxes, _mailbox, _logger, _stopping.Token);
         var machine = new SessionMachine(options, managers, random);
         _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
         ConnectParts(options);
@@ -392,7 +394,6 @@ public sealed class SwarmAgent : IAsyncDisposable
         load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
         return new RequestFollower(
             options,
-            new ExecRunner(options, () => _tasks.Running, connector, _mailbox, _logger, _stopping.Token),
             usage,
             new LoadReporter(options, load, _mailbox, networksMailbox, _logger, _stopping.Token),
             new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
@@ -436,6 +437,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._observer.OnSessionOpened(connection.SessionId, manager);
             agent._networks.Follow(connection);
             agent._requests.Follow(connection, manager);
+            agent._streams.SessionOpened(manager);
             if (agent._shuttingDown)
             {
                 // A new session cancels the announcement of the previous session.
@@ -450,8 +452,11 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._logs.SessionLost();
         }
 
-        public void OnLost(SessionOutput.Lost lost) =>
+        public void OnLost(SessionOutput.Lost lost)
+        {
+            agent._streams.SessionLost();
             agent._observer.OnSessionLost(new SwarmException(CodeOf(lost.Status), lost.Reason) { Reason = lost.ErrorReason });
+        }
 
         public void OnChanged(SessionOutput output)
         {

@@ -144,8 +144,8 @@ public sealed class SwarmAgentOptions
     public int MaxLogBytesPerMessage { get; set; } = 64 * 1024;
 
     /// <summary>
-    /// The maximum number of programs that clients can run in the tasks of this node at the same time. With 0, clients cannot start programs
-    /// here.
+    /// The maximum number of concurrent exec sessions on this node. Zero disables exec, and also denies commands, file transfers and
+    /// connections to service tasks. Runs and sandboxes keep those three.
     /// </summary>
     /// <value>Default: 64. Range: 0 … 10 000.</value>
     public int MaxExecs { get; set; } = 64;

@@ -110,7 +110,6 @@ public static class MethodRoles
         Add(table, Writers, "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Writers, "/swarm.ext.v1.Drains/", "Start");
         Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
-        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/", "Start");
         Add(table, Joining, "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
         Add(table, Nodes, "/swarm.ext.v1.Gateways/", "Follow");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
@@ -119,7 +118,7 @@ public static class MethodRoles
         Add(table, Nodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.StateHashes/", "Get");
         Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
-        Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");
+        Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeImages", "ReportUsage");
         Add(table, Nodes, "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages", "Probe");
@@ -131,6 +130,9 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
         Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");
+        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.TaskStreams/", "Open");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.TaskStreams/", "Relay");
+        Add(table, Nodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
         Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);
     }

@@ -7,6 +7,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client.Internal;
 
@@ -22,6 +23,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     // Each try reads the object again after a conflict. If this many tries fail, another client writes the object continuously.
     private const int MaxUpdateTries = 20;
 
+    private readonly CallInvoker _invoker = invoker;
     private int _waitWatches;
 
     internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
@@ -44,8 +46,6 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Drains.DrainsClient Drains { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    internal Api.Ext.Exec.ExecClient Exec { get; } = new(invoker);
-
     internal Api.Ext.Images.ImagesClient Images { get; } = new(invoker);
 
     internal Api.Ext.Usage.UsageClient Usage { get; } = new(invoker);
@@ -60,6 +60,10 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>
     internal int AddWaitWatches(int count) => Interlocked.Add(ref _waitWatches, count);
+
+    /// <summary>Starts an operation on a task's node. The token cancels only the opening.</summary>
+    internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken) =>
+        TaskChannel.OpenAsync(_invoker, request, Time, cancellationToken);
 
     /// <summary>Waits for the response to a call.</summary>
     /// <exception cref="SwarmException">The server rejected the call or was unreachable.</exception>

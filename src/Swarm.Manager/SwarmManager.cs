@@ -312,6 +312,11 @@ public sealed class SwarmManager : IAsyncDisposable
     /// </exception>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _group.ReadAsync(cancellationToken);
 
+    /// <summary>Breaks the streams between clients and tasks, so that a stopping server does not wait for them.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void CloseTaskStreams() => FindFeature<NodeRequestFeature>()?.Streams?.Stop();
+
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {

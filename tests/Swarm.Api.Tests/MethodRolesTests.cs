@@ -42,6 +42,8 @@ public sealed class MethodRolesTests
             ("CA", "GetRootCACertificate") or ("Peer", "Capabilities") => Everyone,
             ("NodeCA" or "Formation", _) => Joining,
             ("Gateways", "Follow") => Nodes,
+            ("TaskStreams", "Listen" or "Serve") => Nodes,
+            ("TaskStreams", "Relay") => AllowedCallers.Manager,
             ("BroadcastRelay", _) => Writers,
             ("SharedData" or "SharedKeys", _) or ("ManagerLocator", "Exchange") => Nodes,
             ("Departure", _) or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
@@ -53,7 +55,7 @@ public sealed class MethodRolesTests
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
             ("CustomResources", "Put" or "Remove") => Writers,
             ("Revisions", "Promote") or ("DataLocations", "Forget") or ("Drains", "Start") => Writers,
-            ("Exec", "Start") or ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
+            ("TaskStreams", "Open") or ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 
 
             ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes" or "StateHashes", _)

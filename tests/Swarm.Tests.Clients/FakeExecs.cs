@@ -10,7 +10,7 @@ namespace Swarm.Tests.Clients;
 /// Runs a fake program in any task. The program writes its input in upper case, and its arguments as error output. Then it ends with exit
 /// code 3.
 /// </summary>
-internal sealed class FakeExecs : Exec.ExecBase
+internal sealed class FakeExecs : TaskStreams.TaskStreamsBase
 {
     /// <summary>The last program.</summary>
     public ExecStart? Program { get; private set; }
@@ -20,25 +20,26 @@ internal sealed class FakeExecs : Exec.ExecBase
     /// <summary>Completes when the client has disconnected before the program has ended.</summary>
     public TaskCompletionSource Disconnected { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public override async Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream,
-        IServerStreamWriter<ExecResponse> responseStream,
+    public override async Task Open(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
     )
     {
         using CancellationTokenRegistration registration = context.CancellationToken.Register(() => Disconnected.TrySetResult());
+        await responseStream.WriteAsync(new TaskFrame { Ready = true });
         Assert.True(await requestStream.MoveNext(context.CancellationToken));
-        Program = requestStream.Current.Start;
+        Program = requestStream.Current.Request.Exec;
         if (Program.Command[0] == "missing")
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "command not found: missing");
         }
 
-        await responseStream.WriteAsync(new ExecResponse { Started = new ExecStarted() });
+        await responseStream.WriteAsync(new TaskFrame { Accepted = true });
         string input = "";
-        while (await requestStream.MoveNext(context.CancellationToken) && !requestStream.Current.InputEnded)
+        while (await requestStream.MoveNext(context.CancellationToken) && !requestStream.Current.End)
         {
-            input += requestStream.Current.Input.ToStringUtf8();
+            input += requestStream.Current.Data.ToStringUtf8();
             if (requestStream.Current.TerminalSize is { } size)
             {
                 Sizes.Add(size);
@@ -47,11 +48,11 @@ internal sealed class FakeExecs : Exec.ExecBase
 
         if (Program.Command[0] != "lost")
         {
-            await responseStream.WriteAsync(new ExecResponse { Output = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
+            await responseStream.WriteAsync(new TaskFrame { Data = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
             await responseStream.WriteAsync(
-                new ExecResponse { ErrorOutput = ByteString.CopyFromUtf8(string.Join(' ', Program.Command.Skip(1))) }
+                new TaskFrame { ErrorData = ByteString.CopyFromUtf8(string.Join(' ', Program.Command.Skip(1))) }
             );
-            await responseStream.WriteAsync(new ExecResponse { ExitCode = 3 });
+            await responseStream.WriteAsync(new TaskFrame { Exit = new TaskExit { ExitCode = 3 } });
         }
     }
 }

@@ -9,12 +9,11 @@ using Swarm.Core;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Receives the requests of clients from the manager: programs to start in tasks, measurements, and images. Opens the stream again after
+/// Receives the requests of clients from the manager: measurements and images. Opens the stream again after
 /// each error. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class RequestFollower(
     SwarmAgentOptions options,
-    ExecRunner execs,
     UsageReporter usage,
     LoadReporter load,
     ImageRunner images,
@@ -66,9 +65,6 @@ internal sealed partial class RequestFollower(
             NodeRequest request = call.ResponseStream.Current;
             switch (request.RequestCase)
             {
-                case NodeRequest.RequestOneofCase.ExecId:
-                    execs.Run(manager, request.ExecId);
-                    break;
                 case NodeRequest.RequestOneofCase.ImagesId:
                     images.Run(manager, request.ImagesId);
                     break;

@@ -88,6 +88,8 @@ internal sealed partial class TaskSet
             )),
         ];
 
+    internal TaskRunner? Find(string taskId) => _runners.GetValueOrDefault(taskId);
+
     /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
     /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
     internal Task WhenControllerDecidedAsync(string taskId) => _runners.GetValueOrDefault(taskId)?.ControllerDecided ?? Task.CompletedTask;

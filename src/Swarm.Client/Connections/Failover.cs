@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
@@ -107,5 +108,21 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
         Method<TRequest, TResponse> method,
         string? host,
         CallOptions options
-    ) => cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
+    )
+    {
+        if (method.FullName != "/swarm.ext.v1.TaskStreams/Open")
+        {
+            return cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
+        }
+
+        // The client writes nothing before the manager's first message, so until then this call can fail over like a server stream.
+        AsyncDuplexStreamingCall<TRequest, TResponse>? call = null;
+        var stream = new FailoverStream<TResponse>(cluster, invoker =>
+        {
+            call = invoker.AsyncDuplexStreamingCall(method, host, options);
+            return new(call.ResponseStream, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+        });
+        var requests = new StreamPart<TResponse, TRequest>(request => call!.RequestStream.WriteAsync(request));
+        return new(requests, stream, stream.Headers, stream.GetStatus, stream.GetTrailers, stream.Dispose);
+    }
 }

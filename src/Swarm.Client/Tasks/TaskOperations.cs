@@ -90,7 +90,7 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
             User = options.User,
             TerminalSize = options.Terminal,
         };
-        return TaskExec.StartAsync(Calls.Exec, start, cancellationToken);
+        return TaskExec.StartAsync(Calls, start, cancellationToken);
     }
 
     /// <summary>

@@ -71,6 +71,8 @@ internal sealed class ManagerGroup : IOtherManagers
 
     public IManagerMembership Membership => _membership;
 
+    public Rpc.IRpcConnector Connector => _consensus.Connector;
+
     public ILeaderRoutes Leaders => _forwarding;
 
     /// <summary>Gets whether this manager is the leader, or knows the leader.</summary>

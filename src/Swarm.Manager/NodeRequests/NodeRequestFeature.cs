@@ -1,16 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Requests of clients that nodes execute: programs in tasks, measurements and images.</summary>
+/// <summary>Requests of clients that nodes execute: task streams, measurements and images.</summary>
 internal sealed class NodeRequestFeature : BuiltInFeature
 {
+    public TaskStreamService? Streams { get; private set; }
+
     public override void AddTo(BuiltInContext manager)
     {
         manager.Parts.Add(manager.NodeRequests);
         manager.LeaderServices.Add(Api.Ext.NodeRequests.BindService(manager.NodeRequests));
-        manager.LeaderServices.Add(Api.Ext.Exec.BindService(new ExecService(manager.NodeRequests)));
         manager.LeaderServices.Add(Api.Ext.Usage.BindService(new UsageService(manager.NodeRequests)));
         manager.LeaderServices.Add(Api.Ext.Images.BindService(new ImagesService(manager.NodeRequests)));
+
+        Mailbox mailbox = manager.CreateMailbox("task-streams");
+        var nodes = new NodeSwitchboard(
+            () => manager.Statuses.Members.Where(m => m.NodeId != manager.NodeId && m.Addr.Length > 0).Select(static m => m.Addr),
+            manager.Group.Connector,
+            mailbox
+        );
+        Streams = new TaskStreamService(manager.Writer, nodes, mailbox, manager.CreateLogger<TaskStreamService>());
+        manager.Parts.Add(static () => { }, Streams.DisposeAsync);
+        manager.OwnServices.Add(Api.Ext.TaskStreams.BindService(Streams));
     }
 }

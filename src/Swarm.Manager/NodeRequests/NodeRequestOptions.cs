@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>Options for requests of clients that nodes execute: programs in tasks, measurements of tasks, and images.</summary>
+/// <summary>Options for requests of clients that nodes execute: measurements and images.</summary>
 internal sealed class NodeRequestOptions
 {
-    /// <summary>The maximum number of programs that clients run in tasks at the same time. Minimum: 1. Default: 512.</summary>
-    public int MaxExecs { get; set; } = 512;
-
     /// <summary>The maximum number of clients that read measurements at the same time. Minimum: 1. Default: 100.</summary>
     public int MaxUsageReaders { get; set; } = 100;
 
@@ -34,7 +31,6 @@ internal sealed class NodeRequestOptions
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {
-        OptionCheck.AtLeast(MaxExecs, 1, nameof(MaxExecs));
         OptionCheck.AtLeast(MaxUsageReaders, 1, nameof(MaxUsageReaders));
         OptionCheck.Range(UsageInterval.TotalSeconds, 1, 60, nameof(UsageInterval) + " in s");
         OptionCheck.Positive(NodeConnectTimeout, nameof(NodeConnectTimeout));

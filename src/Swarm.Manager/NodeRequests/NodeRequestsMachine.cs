@@ -11,26 +11,21 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// The deterministic state machine that sends requests of clients to nodes. It knows which nodes are connected, and limits the time that a
-/// client waits for a node. It does not process the input and output of programs. Works only on the leader. Not thread-safe.
+/// client waits for a node. It does not carry image data. Works only on the leader. Not thread-safe.
 /// </summary>
 internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, IIdGenerator ids) : ILeaderMachine
 {
-    private const string StoppedText = "the managers have a new leader, so the program was stopped. Start it again";
-
-    private readonly TimerQueue<string> _execLimits = new();
+    private readonly TimerQueue<string> _callLimits = new();
     private readonly SortedDictionary<string, RequestedNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, RequestedNode> _nodeStreams = [];
-    private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ImageCall> _calls = new(StringComparer.Ordinal);
     private IStoreReader? _view;
     private ScaledServices? _scaled;
     private ScaledServices? _scaledForWorkers;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_execLimits.Next, _usageReports.Next);
-
-    /// <summary>The number of programs that clients run or want to run.</summary>
-    public int ExecCount => _execs.Values.Count(static e => !e.IsForImages);
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_callLimits.Next, _usageReports.Next);
 
     private static SwarmException NotLeading => LeaderErrors.NotLeader();
 
@@ -42,23 +37,12 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         _view = view;
     }
 
-    /// <summary>This manager is no longer the leader. Ends all programs and closes all streams.</summary>
+    /// <summary>This manager is no longer the leader. Fails all requests and closes all streams.</summary>
     public void StopLeading()
     {
-        foreach (ExecCall exec in _execs.Values)
+        foreach (ImageCall call in _calls.Values)
         {
-            // The client can repeat the call on the next leader only if the program was certainly not started.
-            Outputs.Add(
-                new ExecFailure(
-                    exec.Id,
-                    exec switch
-                    {
-                        { IsForImages: true } => new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText),
-                        { State: ExecState.Pending } => NotLeading,
-                        _ => new SwarmException(SwarmErrorCode.Aborted, StoppedText),
-                    }
-                )
-            );
+            Outputs.Add(new ImageCallFailure(call.Id, new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)));
         }
 
         foreach (long stream in _nodeStreams.Keys.Concat(_usageReaders.Keys).Order())
@@ -66,12 +50,12 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
             Outputs.Close(stream, NotLeading);
         }
 
-        _execs.Clear();
+        _calls.Clear();
         _nodes.Clear();
         _nodeStreams.Clear();
         _usageReaders.Clear();
         _measurements.Clear();
-        _execLimits.Clear();
+        _callLimits.Clear();
         _usageReports.Clear();
         _view = null;
     }
@@ -114,10 +98,10 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         };
         _nodes.Add(nodeId, node);
         _nodeStreams.Add(stream, node);
-        foreach (ExecCall exec in _execs.Values.Where(e => e.NodeId == nodeId && e.State == ExecState.Pending))
+        foreach (ImageCall call in _calls.Values.Where(e => e.NodeId == nodeId && e.State == ImageCallState.Pending))
         {
-            node.PendingExecs.Enqueue(exec.Id);
-            _execLimits.Set(exec.Id, now + options.NodeResponseTimeout);
+            node.PendingCalls.Enqueue(call.Id);
+            _callLimits.Set(call.Id, now + options.NodeResponseTimeout);
         }
 
         Flush(node);
@@ -146,64 +130,38 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         }
     }
 
-    /// <summary>Processes the request of a client to start a program.</summary>
-    /// <returns>The id of the call. Call <see cref="EndExec"/> when the call of the client ends.</returns>
-    /// <exception cref="SwarmException">The request is rejected.</exception>
-    public string StartExec(ExecStart start, DateTimeOffset now)
+    private string Start(ImageCall call, DateTimeOffset now)
     {
-        IStoreReader view = _view ?? throw NotLeading;
-        ClusterTask task = ExecRules.Check(start, view);
-        if (ExecCount >= options.MaxExecs)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.ResourceExhausted,
-                $"clients already run {ExecCount} programs in tasks, which is the maximum. End one first"
-            );
-        }
-
-        if (!_nodes.ContainsKey(task.NodeId) && view.Get<Node>(task.NodeId)?.Status?.State != NodeStatus.Types.State.Ready)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.Unavailable,
-                $"node {ExecRules.GetNodeName(view, task.NodeId)} of the task is not connected. Try again later"
-            );
-        }
-
-        return Start(new ExecCall(ids.NewId(), task.NodeId), now);
-    }
-
-    private string Start(ExecCall exec, DateTimeOffset now)
-    {
-        RequestedNode? node = _nodes.GetValueOrDefault(exec.NodeId);
-        _execs.Add(exec.Id, exec);
-        _execLimits.Set(exec.Id, now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
+        RequestedNode? node = _nodes.GetValueOrDefault(call.NodeId);
+        _calls.Add(call.Id, call);
+        _callLimits.Set(call.Id, now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
         if (node is not null)
         {
-            node.PendingExecs.Enqueue(exec.Id);
+            node.PendingCalls.Enqueue(call.Id);
             Flush(node);
         }
 
-        return exec.Id;
+        return call.Id;
     }
 
-    /// <summary>A node connects a program with its client.</summary>
+    /// <summary>A node has dialed in to serve a request.</summary>
     /// <exception cref="SwarmException">The client has ended its call, or the request was for another node.</exception>
-    public void ConnectExec(string execId, string nodeId)
+    public void ConnectCall(string callId, string nodeId)
     {
-        if (!_execs.TryGetValue(execId, out ExecCall? exec) || exec.NodeId != nodeId || exec.State != ExecState.Requested)
+        if (!_calls.TryGetValue(callId, out ImageCall? call) || call.NodeId != nodeId || call.State != ImageCallState.Requested)
         {
             throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
         }
 
-        exec.State = ExecState.Connected;
-        _execLimits.Cancel(execId);
+        call.State = ImageCallState.Connected;
+        _callLimits.Cancel(callId);
     }
 
     /// <summary>The call of a client ended. Does nothing if the call is unknown.</summary>
-    public void EndExec(string execId)
+    public void EndCall(string callId)
     {
-        _execs.Remove(execId);
-        _execLimits.Cancel(execId);
+        _calls.Remove(callId);
+        _callLimits.Cancel(callId);
     }
 
     /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
@@ -225,7 +183,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
     {
         if (_nodeStreams.Remove(stream, out RequestedNode? node))
         {
-            // The programs that already run have separate streams. Other requests are sent again if the node connects in time.
+            // Requests in progress have separate streams. Other requests are sent again if the node connects in time.
             _nodes.Remove(node.Id);
         }
         else if (_usageReaders.Remove(stream))
@@ -241,9 +199,9 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
 
     public void OnTimer(DateTimeOffset now)
     {
-        while (_execLimits.TryTakeDue(now, out string execId))
+        while (_callLimits.TryTakeDue(now, out string callId))
         {
-            FailExec(_execs[execId]);
+            FailCall(_calls[callId]);
         }
 
         while (_usageReports.TryTakeDue(now, out long stream))
@@ -252,26 +210,11 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         }
     }
 
-    private void FailExec(ExecCall exec)
+    private void FailCall(ImageCall call)
     {
-        string name = ExecRules.GetNodeName(_view!, exec.NodeId);
-        _execs.Remove(exec.Id);
-        bool isUnsupported = exec.State == ExecState.Pending && !_nodes.ContainsKey(exec.NodeId);
-        Outputs.Add(
-            new ExecFailure(
-                exec.Id,
-                exec switch
-                {
-                    { IsForImages: true } => CreateImagesError(isUnsupported),
-                    _ when isUnsupported => new SwarmException(
-                        SwarmErrorCode.FailedPrecondition,
-                        $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
-                            + "software. On this node itself, use 'docker exec'"
-                    ),
-                    _ => new SwarmException(SwarmErrorCode.Unavailable, $"node {name} of the task does not respond. Try again later"),
-                }
-            )
-        );
+        _calls.Remove(call.Id);
+        bool isUnsupported = call.State == ImageCallState.Pending && !_nodes.ContainsKey(call.NodeId);
+        Outputs.Add(new ImageCallFailure(call.Id, CreateImagesError(isUnsupported)));
     }
 
     // A node receives one message at a time.
@@ -291,14 +234,14 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
                 var measure = new MeasureUsage { Interval = _usageReaders.Count > 0 ? Duration.FromTimeSpan(options.UsageInterval) : null };
                 Send(node, new NodeRequest { MeasureUsage = measure });
             }
-            else if (!node.PendingExecs.TryDequeue(out string? execId))
+            else if (!node.PendingCalls.TryDequeue(out string? callId))
             {
                 return;
             }
-            else if (_execs.TryGetValue(execId, out ExecCall? exec))
+            else if (_calls.TryGetValue(callId, out ImageCall? call))
             {
-                exec.State = ExecState.Requested;
-                Send(node, exec.IsForImages ? new NodeRequest { ImagesId = execId } : new NodeRequest { ExecId = execId });
+                call.State = ImageCallState.Requested;
+                Send(node, new NodeRequest { ImagesId = callId });
             }
         }
     }
@@ -327,36 +270,33 @@ internal sealed class RequestedNode(long stream, string id)
     /// <summary>The list of the services that scale, as the node has it. Null if the list of the node is not known.</summary>
     public ScaledServices? Scaled { get; set; }
 
-    /// <summary>The ids of the programs that the node must start.</summary>
-    public Queue<string> PendingExecs { get; } = new();
+    /// <summary>The ids of the requests that the node has not received.</summary>
+    public Queue<string> PendingCalls { get; } = new();
 }
 
-/// <summary>The states of a program that a client wants to run in a task.</summary>
-internal enum ExecState
+/// <summary>The states of an image request.</summary>
+internal enum ImageCallState
 {
     /// <summary>The node has not received the request.</summary>
     Pending,
 
-    /// <summary>The request was sent to the node. The node may have started the program.</summary>
+    /// <summary>The request was sent to the node.</summary>
     Requested,
 
-    /// <summary>The node has connected the program with the client.</summary>
+    /// <summary>The node is serving the request.</summary>
     Connected,
 }
 
-/// <summary>A program that a client wants to run in a task, or a request of a client for the images of a node.</summary>
-internal sealed class ExecCall(string id, string nodeId)
+/// <summary>A client's image request for one node.</summary>
+internal sealed class ImageCall(string id, string nodeId)
 {
     public string Id => id;
 
     /// <summary>The id of the node that executes the request.</summary>
     public string NodeId => nodeId;
 
-    /// <summary>True for a request for images. False for a program.</summary>
-    public bool IsForImages { get; init; }
-
-    public ExecState State { get; set; }
+    public ImageCallState State { get; set; }
 }
 
-/// <summary>End the call of the client that wants to start a program, or has started it. Or end a request for images on one node.</summary>
-internal sealed record ExecFailure(string ExecId, SwarmException Reason) : MachineOutput;
+/// <summary>Fails an image request on one node.</summary>
+internal sealed record ImageCallFailure(string CallId, SwarmException Reason) : MachineOutput;

@@ -10,15 +10,14 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that sends requests of clients to nodes: programs to start in tasks, measurements of tasks, and images.
-/// <see cref="ExecService"/>, <see cref="UsageService"/> and <see cref="ImagesService"/> are the services for clients. It runs a deterministic
+/// The gRPC service that sends requests of clients to nodes: measurements and images.
+/// <see cref="UsageService"/> and <see cref="ImagesService"/> are the services for clients. It runs a deterministic
 /// state machine in its mailbox. Thread-safe.
 /// </summary>
 internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
 {
     private readonly NodeRequestsMachine _machine;
     private readonly LeaderMachineRunner _runner;
-    private readonly Dictionary<string, ExecRelay> _execs = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
@@ -26,7 +25,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     /// <param name="options">Settings of the service. The constructor checks them.</param>
     /// <param name="mailbox">Runs the work of the service.</param>
     /// <param name="ids">Creates the ids of requests.</param>
-    /// <param name="logger">Receives an event for each program that a client starts. Default: no logs.</param>
+    /// <param name="logger">Receives an event for each image change that a client requests. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public NodeRequestsService(StoreWriter writer, NodeRequestOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
     {
@@ -62,26 +61,6 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         );
     }
 
-    public override Task ServeExec(
-        IAsyncStreamReader<ServeExecRequest> requestStream,
-        IServerStreamWriter<ExecRequest> responseStream,
-        ServerCallContext context
-    )
-    {
-        string nodeId = context.GetCaller().NodeId;
-        return _runner.Mailbox.RunAsync(async () =>
-        {
-            if (!await requestStream.MoveNext(context.CancellationToken))
-            {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the id of the program");
-            }
-
-            string execId = requestStream.Current.ExecId;
-            _runner.StepOrThrow(_ => _machine.ConnectExec(execId, nodeId));
-            await _execs[execId].ServeNodeAsync(new ExecRelay.NodeSide(requestStream, responseStream), context.CancellationToken);
-        });
-    }
-
     public override async Task<ReportUsageResponse> ReportUsage(ReportUsageRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -99,65 +78,14 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     internal void SetScaledServices(ScaledServices? list) =>
         _runner.Mailbox.Post(() => _runner.Step(_ => _machine.SetScaledServices(list)));
 
-    internal Task ExecAsync(
-        IAsyncStreamReader<ExecRequest> requests,
-        IServerStreamWriter<ExecResponse> responses,
-        ServerCallContext context
-    )
-    {
-        ICallerIdentity caller = context.GetCaller();
-        return _runner.Mailbox.RunAsync(async () =>
-        {
-            if (!await requests.MoveNext(context.CancellationToken) || requests.Current.Start is not { } start)
-            {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the program to start");
-            }
-
-            string execId = _runner.Step(now => _machine.StartExec(start, now));
-            var relay = new ExecRelay(start, requests, responses);
-            _execs.Add(execId, relay);
-            LogExec(_logger, Describe(caller), start.Command[0], start.TaskId);
-            try
-            {
-                await relay.RunAsync(context.CancellationToken);
-            }
-            finally
-            {
-                _execs.Remove(execId);
-                _runner.Step(_ => _machine.EndExec(execId));
-            }
-        });
-    }
-
     internal Task ReadUsageAsync(ReadUsageRequest request, IServerStreamWriter<UsageReport> writer, CancellationToken cancellationToken) =>
         _runner.ServeAsync(writer, (stream, now) => _machine.ReadUsage(stream, request, now), cancellationToken);
 
     private void Execute(MachineOutput output)
     {
-        (string id, SwarmException reason) = (ExecFailure)output;
-        _execs.GetValueOrDefault(id)?.Fail(reason);
+        (string id, SwarmException reason) = (ImageCallFailure)output;
         _images.GetValueOrDefault(id)?.Fail(reason);
     }
-
-    // The arguments can contain passwords, so only the program is logged.
-    [LoggerMessage(
-        EventId = 245,
-        EventName = "ExecStarted",
-        Level = LogLevel.Information,
-        Message = "{Caller} starts {Program} in task {TaskId}"
-    )]
-    private static partial void LogExec(ILogger logger, string caller, string program, string taskId);
-}
-
-/// <summary>The gRPC service that starts programs in running tasks on any node. Thread-safe.</summary>
-/// <param name="requests">Connects the clients with the nodes.</param>
-internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
-{
-    public override Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream,
-        IServerStreamWriter<ExecResponse> responseStream,
-        ServerCallContext context
-    ) => requests.ExecAsync(requestStream, responseStream, context);
 }
 
 /// <summary>The gRPC service that loads, lists and removes the images of nodes. Thread-safe.</summary>

@@ -5,7 +5,8 @@ namespace Swarm.Hosting;
 public sealed class NodeTaskOptions
 {
     /// <summary>
-    /// Gets or sets whether clients can start programs in the tasks of this node, for example with <c>swarmctl task exec</c>.
+    /// Gets or sets whether clients can start programs in the tasks of this node, for example with <c>swarmctl task exec</c>. If false,
+    /// they also cannot reach the files and ports of service tasks. Runs and sandboxes keep their commands, files and connections.
     /// </summary>
     /// <value>Default: true.</value>
     public bool AllowExec { get; set; } = true;

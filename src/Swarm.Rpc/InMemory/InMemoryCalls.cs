@@ -19,6 +19,7 @@ internal sealed class InMemoryClientCall : ClientCall
         SendWindow = new SendWindow(options.WindowMessages);
         Metadata headers = call.Headers ?? [];
         TimeSpan? timeout = GetTimeout(call, link.Client.Mailbox.Time);
+        IsTaskStream = method.StartsWith("/swarm.ext.v1.TaskStreams/", StringComparison.Ordinal);
         link.Add(this);
         if (!HasEnded)
         {
@@ -35,6 +36,12 @@ internal sealed class InMemoryClientCall : ClientCall
     }
 
     public SendWindow SendWindow { get; }
+
+    /// <summary>
+    /// Gets whether the call is exempt from the connection's call limit. Task streams have limits of their own, and with HTTP/2 they would
+    /// spill over to more connections instead of crowding out other calls.
+    /// </summary>
+    public bool IsTaskStream { get; }
 
     protected override async Task SendAsync(Packet message)
     {

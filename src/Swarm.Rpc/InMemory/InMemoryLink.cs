@@ -33,6 +33,7 @@ internal sealed class InMemoryLink
     private IPeerCredentials? _clientCredentials;
     private DateTimeOffset _trustedUntil = DateTimeOffset.MaxValue;
     private int _reservedCalls;
+    private int _taskStreams;
     private bool _isLast;
     private bool _open;
     private bool _accepted;
@@ -124,14 +125,14 @@ internal sealed class InMemoryLink
     }
 
     /// <summary>Adds a call. The call fails if the connection is broken.</summary>
-    public void Add(ClientCall call)
+    public void Add(InMemoryClientCall call)
     {
         SwarmException? rejection;
         lock (_gate)
         {
             _reservedCalls--;
             rejection = _broken;
-            if (rejection is null && _clientCalls.Count >= _network.Options.MaxCallsPerConnection)
+            if (rejection is null && !call.IsTaskStream && _clientCalls.Count - _taskStreams >= _network.Options.MaxCallsPerConnection)
             {
                 rejection = new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls");
             }
@@ -139,6 +140,7 @@ internal sealed class InMemoryLink
             if (rejection is null)
             {
                 _clientCalls.Add(call);
+                _taskStreams += call.IsTaskStream ? 1 : 0;
             }
         }
 
@@ -148,11 +150,14 @@ internal sealed class InMemoryLink
         }
     }
 
-    public void Remove(ClientCall call)
+    public void Remove(InMemoryClientCall call)
     {
         lock (_gate)
         {
-            _clientCalls.Remove(call);
+            if (_clientCalls.Remove(call) && call.IsTaskStream)
+            {
+                _taskStreams--;
+            }
         }
 
         CloseIfDone();

@@ -132,7 +132,7 @@ public sealed class TaskRequestCommandTests
 
     private async Task<TestManager> StartAsync()
     {
-        TestManager manager = await TestManager.StartAsync(others: [Exec.BindService(_execs), Usage.BindService(_usage)]);
+        TestManager manager = await TestManager.StartAsync(others: [TaskStreams.BindService(_execs), Usage.BindService(_usage)]);
         await manager.PutAsync(TestObjects.Service());
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         await manager.PutAsync(TestObjects.Node("n2", "node-2"));

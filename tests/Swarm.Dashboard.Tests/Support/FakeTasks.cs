@@ -12,7 +12,7 @@ namespace Swarm.Dashboard.Tests.Support;
 /// <summary>
 /// A manager whose tasks have a program that repeats its input. It prints the size of its terminal, and ends with the code after "exit".
 /// </summary>
-internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
+internal sealed class FakeTasks : TaskStreams.TaskStreamsBase, IAsyncDisposable
 {
     public const string StoppedTask = "stopped";
 
@@ -32,7 +32,7 @@ internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
         InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,
-            [Exec.BindService(this), Api.Ext.Clients.BindService(Clients)],
+            [TaskStreams.BindService(this), Api.Ext.Clients.BindService(Clients)],
             new NodeCredentialsSource(credentials),
             new ThreadPoolMailboxFactory(TimeProvider.System).Create("manager"),
             new InMemoryListenOptions { IsLocal = true }
@@ -52,34 +52,35 @@ internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
     /// <summary>Completes when a program has ended, also without an exit code.</summary>
     public Task Ended => _ended.Task;
 
-    public override async Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream,
-        IServerStreamWriter<ExecResponse> responseStream,
+    public override async Task Open(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
     )
     {
         try
         {
+            await responseStream.WriteAsync(new TaskFrame { Ready = true });
             await requestStream.MoveNext(context.CancellationToken);
-            Started = requestStream.Current.Start;
+            Started = requestStream.Current.Request.Exec;
             if (Started.TaskId == StoppedTask)
             {
                 throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the task does not run");
             }
 
-            await responseStream.WriteAsync(new ExecResponse { Started = new ExecStarted() });
+            await responseStream.WriteAsync(new TaskFrame { Accepted = true });
             while (await requestStream.MoveNext(context.CancellationToken))
             {
-                ExecRequest request = requestStream.Current;
-                string input = request.Input.ToStringUtf8();
+                TaskFrame request = requestStream.Current;
+                string input = request.Data.ToStringUtf8();
                 if (input.StartsWith("exit ", StringComparison.Ordinal))
                 {
-                    await responseStream.WriteAsync(new ExecResponse { ExitCode = input[5] - '0' });
+                    await responseStream.WriteAsync(new TaskFrame { Exit = new TaskExit { ExitCode = input[5] - '0' } });
                     return;
                 }
 
                 string output = request.TerminalSize is { } size ? $"{size.Columns}x{size.Rows}" : input;
-                await responseStream.WriteAsync(new ExecResponse { Output = Google.Protobuf.ByteString.CopyFromUtf8(output) });
+                await responseStream.WriteAsync(new TaskFrame { Data = Google.Protobuf.ByteString.CopyFromUtf8(output) });
             }
         }
         finally

@@ -42,9 +42,9 @@ public sealed class ImageRequestsMachineTests
         string id = Start("containers");
 
         Assert.Equal(id, Assert.Single(_outputs.OfType<MachineOutput.Send<NodeRequest>>()).Message.ImagesId);
-        _machine.ConnectExec(id, "containers");
+        _machine.ConnectCall(id, "containers");
         Assert.Null(_machine.NextTimer);
-        _machine.EndExec(id);
+        _machine.EndCall(id);
     }
 
     [Theory]
@@ -99,7 +99,7 @@ public sealed class ImageRequestsMachineTests
         return id;
     }
 
-    private SwarmException Failure(string id) => _outputs.OfType<ExecFailure>().Single(f => f.ExecId == id).Reason;
+    private SwarmException Failure(string id) => _outputs.OfType<ImageCallFailure>().Single(f => f.CallId == id).Reason;
 
     private void Drain()
     {

@@ -17,7 +17,7 @@ public sealed class NodeRequestsMachineTests
     private const long Reader = 3;
 
     private readonly TestState _state = new();
-    private readonly NodeRequestOptions _options = new() { MaxExecs = 2, MaxUsageReaders = 2 };
+    private readonly NodeRequestOptions _options = new() { MaxUsageReaders = 2 };
     private readonly NodeRequestsMachine _machine;
     private readonly List<MachineOutput> _outputs = [];
 
@@ -35,149 +35,49 @@ public sealed class NodeRequestsMachineTests
     }
 
     [Fact]
-    public void StartExec_NodeIsConnected_ReceivesTheRequest()
+    public void StartImages_NodeConnectsInTime_ReceivesTheRequest()
     {
-        Follow(Node1, "n1");
-
-        string id = StartExec("t1");
-
-        Assert.Equal((Node1, id), (Requests().Single().Stream, Requests().Single().Message.ExecId));
-        _machine.ConnectExec(id, "n1");
-        Assert.Null(_machine.NextTimer);
-        _machine.EndExec(id);
-        Assert.Equal(0, _machine.ExecCount);
-    }
-
-    [Fact]
-    public void StartExec_NodeConnectsInTime_ReceivesTheRequest()
-    {
-        string id = StartExec("t1");
+        string id = StartImages("n1");
         Assert.Empty(_outputs);
 
         Follow(Node1, "n1");
 
-        Assert.Equal(id, Requests().Single().Message.ExecId);
+        Assert.Equal(id, Requests().Single().Message.ImagesId);
     }
 
     [Fact]
-    public void StartExec_NodeDoesNotFollow_ExplainsThatItIsAnotherKindOfNode()
-    {
-        string id = StartExec("t1");
-
-        Wait(_options.NodeConnectTimeout);
-
-        SwarmException reason = Failure(id);
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, reason.Code);
-        Assert.StartsWith("node one (n1) of the task does not support this", reason.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void StartExec_NodeDoesNotRespond_Fails()
+    public void StartImages_NodeDoesNotRespond_Fails()
     {
         Follow(Node1, "n1");
-        string id = StartExec("t1");
+        string id = StartImages("n1");
 
         Wait(_options.NodeResponseTimeout);
 
         Assert.Equal(SwarmErrorCode.Unavailable, Failure(id).Code);
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectExec(id, "n1")).Code);
-    }
-
-    [Theory]
-    [InlineData("t3", SwarmErrorCode.Unavailable, "is not connected")]
-    [InlineData("old", SwarmErrorCode.FailedPrecondition, "Its state is COMPLETE")]
-    [InlineData("none", SwarmErrorCode.NotFound, "task none not found")]
-    public void StartExec_TaskThatCannotRunIt_IsRejected(string task, SwarmErrorCode code, string text)
-    {
-        var e = Assert.Throws<SwarmException>(() => StartExec(task));
-
-        Assert.Equal(code, e.Code);
-        Assert.Contains(text, e.Message, StringComparison.Ordinal);
-        Assert.Equal(0, _machine.ExecCount);
-    }
-
-    public static TheoryData<ExecStart, string> InvalidRequests =>
-        new()
-        {
-            {
-                new ExecStart { TaskId = "t1" },
-                "name a program"
-            },
-            {
-                new ExecStart { TaskId = "t1", Command = { "" } },
-                "name a program"
-            },
-            {
-                new ExecStart { TaskId = "t1", Command = { "sh", "a\0b" } },
-                "NUL character"
-            },
-            {
-                new ExecStart
-                {
-                    TaskId = "t1",
-                    Command = { "sh" },
-                    Env = { "A" },
-                },
-                "NAME=VALUE"
-            },
-            {
-                new ExecStart { TaskId = "t1", Command = { "sh", new string('x', 300_000) } },
-                "the maximum is 256 KiB"
-            },
-            {
-                new ExecStart
-                {
-                    TaskId = "t1",
-                    Command = { "sh" },
-                    TerminalSize = new TerminalSize { Rows = 70_000 },
-                },
-                "at most 65535"
-            },
-        };
-
-    [Theory]
-    [MemberData(nameof(InvalidRequests))]
-    public void StartExec_InvalidRequest_IsRejected(ExecStart start, string text)
-    {
-        var e = Assert.Throws<SwarmException>(() => _machine.StartExec(start, _state.Now));
-
-        Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
-        Assert.Contains(text, e.Message, StringComparison.Ordinal);
+        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectCall(id, "n1")).Code);
     }
 
     [Fact]
-    public void StartExec_TooMany_IsRejected()
-    {
-        StartExec("t1");
-        StartExec("t2");
-
-        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => StartExec("t1")).Code);
-    }
-
-    [Fact]
-    public void ConnectExec_ByAnotherNode_IsRejected()
+    public void ConnectCall_ByAnotherNode_IsRejected()
     {
         Follow(Node1, "n1");
-        string id = StartExec("t1");
+        string id = StartImages("n1");
 
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectExec(id, "n2")).Code);
+        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectCall(id, "n2")).Code);
     }
 
-    // A client may repeat a rejected call. So the code shows whether the program may have run.
     [Fact]
-    public void StopLeading_Programs_AreRejectedOnlyIfTheyCertainlyDidNotRun()
+    public void StopLeading_ClosesTheStreamsOfNodes()
     {
         Follow(Node1, "n1");
-        string started = StartExec("t1");
-        string waiting = StartExec("t2");
+        StartImages("n1");
 
         _machine.StopLeading();
         Drain();
 
-        Assert.Equal((SwarmErrorCode.Aborted, SwarmErrorCode.NotLeader), (Failure(started).Code, Failure(waiting).Code));
         Assert.Contains(_outputs, static o => o is MachineOutput.CloseStream { Stream: Node1 });
         Assert.Null(_machine.NextTimer);
-        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => StartExec("t1")).Code);
+        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => StartImages("n1")).Code);
     }
 
     [Fact]
@@ -334,11 +234,11 @@ public sealed class NodeRequestsMachineTests
 
     private List<MachineOutput.Send<UsageReport>> Reports() => [.. _outputs.OfType<MachineOutput.Send<UsageReport>>()];
 
-    private SwarmException Failure(string id) => _outputs.OfType<ExecFailure>().Single(f => f.ExecId == id).Reason;
+    private SwarmException Failure(string id) => _outputs.OfType<ImageCallFailure>().Single(f => f.CallId == id).Reason;
 
-    private string StartExec(string task)
+    private string StartImages(string node)
     {
-        string id = _machine.StartExec(new ExecStart { TaskId = task, Command = { "sh" } }, _state.Now);
+        string id = _machine.StartImages(_state.View.Get<Node>(node)!, _state.Now);
         Drain();
         return id;
     }

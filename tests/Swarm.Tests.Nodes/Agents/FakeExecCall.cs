@@ -5,25 +5,27 @@ using Swarm.Api.Ext;
 namespace Swarm.Tests.Agents;
 
 /// <summary>The call with which a node connects a program, as a fake manager sees it.</summary>
-internal sealed class FakeExecCall : IClientStreamWriter<ServeExecRequest>
+internal sealed class FakeExecCall : IClientStreamWriter<TaskFrame>
 {
     public WriteOptions? WriteOptions { get; set; }
 
     /// <summary>The requests of the client. The test writes them.</summary>
-    internal FakeStream<ExecRequest> Requests { get; } = new();
+    internal FakeStream<TaskFrame> Requests { get; } = new();
 
     /// <summary>The messages of the node, in order.</summary>
-    internal List<ServeExecRequest> Messages { get; } = [];
+    internal List<TaskFrame> Messages { get; } = [];
 
     /// <summary>The output that the client received.</summary>
-    internal string Output => string.Concat(Messages.Select(static m => m.Response?.Output.ToStringUtf8()));
+    internal string Output => string.Concat(Messages.Select(static m => m.Data.ToStringUtf8()));
 
-    internal int? ExitCode => Messages[^1].Response is { ResponseCase: ExecResponse.ResponseOneofCase.ExitCode } end ? end.ExitCode : null;
+    internal int? ExitCode => Messages.Find(static m => m.Exit is not null)?.Exit.ExitCode;
+
+    internal TaskStreamResult? Result => Messages.Find(static m => m.Result is not null)?.Result;
 
     /// <summary>True if the manager has lost the client. Then writes of the node fail.</summary>
     internal bool IsLost { get; set; }
 
-    public Task WriteAsync(ServeExecRequest message)
+    public Task WriteAsync(TaskFrame message)
     {
         if (IsLost)
         {
@@ -34,7 +36,7 @@ internal sealed class FakeExecCall : IClientStreamWriter<ServeExecRequest>
         return Task.CompletedTask;
     }
 
-    Task IAsyncStreamWriter<ServeExecRequest>.WriteAsync(ServeExecRequest message, CancellationToken cancellationToken) =>
+    Task IAsyncStreamWriter<TaskFrame>.WriteAsync(TaskFrame message, CancellationToken cancellationToken) =>
         WriteAsync(message);
 
     public Task CompleteAsync() => Task.CompletedTask;

@@ -66,6 +66,9 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>True if the manager supports requests of clients.</summary>
     internal bool HasRequests { get; set; }
 
+    /// <summary>The stream on which the node listens for clients. Null until the node opens it.</summary>
+    internal FakeStream<Api.Ext.TaskDial>? Dials { get; private set; }
+
     /// <summary>The programs that the node connected, in order.</summary>
     internal List<FakeExecCall> Execs { get; } = [];
 
@@ -105,7 +108,12 @@ internal sealed class FakeManager(string address) : CallInvoker
         TRequest request
     )
     {
-        Calls.Add(method.Name);
+        // Listening is independent of the session, whose calls the tests compare.
+        if (request is not Api.Ext.TaskListenRequest)
+        {
+            Calls.Add(method.Name);
+        }
+
         var stream = new FakeStream<TResponse>();
         if (!IsUp)
         {
@@ -224,6 +232,18 @@ internal sealed class FakeManager(string address) : CallInvoker
                 }
 
                 return stream;
+            case Api.Ext.TaskListenRequest:
+                Dials = new FakeStream<Api.Ext.TaskDial>();
+                if (HasRequests)
+                {
+                    Dials.Send(new Api.Ext.TaskDial());
+                }
+                else
+                {
+                    Dials.End(StatusCode.Unimplemented, "unknown service");
+                }
+
+                return Dials;
             case Api.Ext.FollowNodeRequestsRequest follow:
                 Followed = follow;
                 var requests = new FakeStream<Api.Ext.NodeRequest>();

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
-using Google.Protobuf;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
@@ -15,15 +14,10 @@ namespace Swarm.Client;
 /// </summary>
 public class TaskExec : IAsyncDisposable
 {
-    private const int MaxInputBytes = 32 * 1024;
-
-    private readonly AsyncDuplexStreamingCall<ExecRequest, ExecResponse> _call;
-
-    // The call accepts only one message at a time.
-    private readonly SemaphoreSlim _sending = new(1);
+    private readonly TaskChannel _channel;
     private bool _inputEnded;
 
-    private TaskExec(AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call) => _call = call;
+    private TaskExec(TaskChannel channel) => _channel = channel;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
 #pragma warning disable CS8618 // The test overrides the members that use these fields.
@@ -38,17 +32,10 @@ public class TaskExec : IAsyncDisposable
 
     /// <summary>Writes to the standard input or to the terminal.</summary>
     /// <param name="data">The bytes. They can have any length.</param>
-    /// <param name="cancellationToken">Cancels the call. If this interrupts a message, the program ends.</param>
+    /// <param name="cancellationToken">Cancels the call. Some of the bytes may already have been sent.</param>
     /// <returns>Completes when the bytes are sent. Also completes if the program has ended in the meantime.</returns>
-    public virtual async Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
-    {
-        while (!data.IsEmpty)
-        {
-            int length = Math.Min(data.Length, MaxInputBytes);
-            await SendAsync(new ExecRequest { Input = ByteString.CopyFrom(data[..length].Span) }, cancellationToken);
-            data = data[length..];
-        }
-    }
+    public virtual Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
+        IgnoreFailureAsync(_channel.SendDataAsync(data, cancellationToken));
 
     /// <summary>Ends the standard input. The program continues, and its output can still be read.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -61,7 +48,7 @@ public class TaskExec : IAsyncDisposable
         }
 
         _inputEnded = true;
-        return SendAsync(new ExecRequest { InputEnded = true }, cancellationToken);
+        return IgnoreFailureAsync(_channel.SendAsync(new TaskFrame { End = true }, cancellationToken));
     }
 
     /// <summary>Changes the size of the terminal. Does nothing if the program has no terminal.</summary>
@@ -71,32 +58,31 @@ public class TaskExec : IAsyncDisposable
     public virtual Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(size);
-        return SendAsync(new ExecRequest { TerminalSize = size }, cancellationToken);
+        return IgnoreFailureAsync(_channel.SendAsync(new TaskFrame { TerminalSize = size.Clone() }, cancellationToken));
     }
 
     /// <summary>Reads the output until the program has ended. Then <see cref="ExitCode"/> is set. Call this method once.</summary>
     /// <param name="cancellationToken">Stops reading, and ends the program.</param>
     /// <returns>The output, in the order of its arrival.</returns>
     /// <exception cref="SwarmException">
-    /// The connection was lost, the node is not available any longer, or the managers have a new leader. The program was ended.
+    /// The connection to the node was lost, or the task was removed. The program is stopped.
     /// </exception>
     public virtual async IAsyncEnumerable<ExecOutput> ReadOutputAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        while (await ApiCalls.MoveNextAsync(_call.ResponseStream, cancellationToken))
+        while (await ReadAsync(cancellationToken) is { } frame)
         {
-            ExecResponse response = _call.ResponseStream.Current;
-            switch (response.ResponseCase)
+            switch (frame.FrameCase)
             {
-                case ExecResponse.ResponseOneofCase.Output:
-                    yield return new ExecOutput(LogStream.Stdout, response.Output.Memory);
+                case TaskFrame.FrameOneofCase.Data:
+                    yield return new ExecOutput(LogStream.Stdout, frame.Data.Memory);
                     break;
-                case ExecResponse.ResponseOneofCase.ErrorOutput:
-                    yield return new ExecOutput(LogStream.Stderr, response.ErrorOutput.Memory);
+                case TaskFrame.FrameOneofCase.ErrorData:
+                    yield return new ExecOutput(LogStream.Stderr, frame.ErrorData.Memory);
                     break;
-                case ExecResponse.ResponseOneofCase.ExitCode:
-                    ExitCode = response.ExitCode;
+                case TaskFrame.FrameOneofCase.Exit:
+                    ExitCode = frame.Exit.ExitCode;
                     yield break;
                 default:
                     break;
@@ -111,45 +97,38 @@ public class TaskExec : IAsyncDisposable
     public virtual ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        _call.Dispose();
-        return ValueTask.CompletedTask;
+        return _channel.DisposeAsync();
     }
 
-    internal static async Task<TaskExec> StartAsync(Exec.ExecClient client, ExecStart start, CancellationToken cancellationToken)
+    internal static async Task<TaskExec> StartAsync(ApiCalls calls, ExecStart start, CancellationToken cancellationToken)
     {
-        // The token must not end the program later, when the start has succeeded.
-        var exec = new TaskExec(client.Start(cancellationToken: CancellationToken.None));
+        var exec = new TaskExec(await calls.OpenAsync(new TaskRequest { TaskId = start.TaskId, Exec = start }, cancellationToken));
+        await exec.ReadAsync(cancellationToken);
+        return exec;
+    }
+
+    private static async Task IgnoreFailureAsync(Task send)
+    {
         try
         {
-            await exec.SendAsync(new ExecRequest { Start = start }, cancellationToken);
-            return
-                await ApiCalls.MoveNextAsync(exec._call.ResponseStream, cancellationToken)
-                && exec._call.ResponseStream.Current.ResponseCase == ExecResponse.ResponseOneofCase.Started
-                ? exec
-                : throw new SwarmException(SwarmErrorCode.Internal, "the manager ended the call before the program was started");
+            await send;
+        }
+        catch (SwarmException)
+        {
+            // Whoever reads the output receives the reason.
+        }
+    }
+
+    private async Task<TaskFrame?> ReadAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _channel.ReadAsync(cancellationToken);
         }
         catch
         {
-            await exec.DisposeAsync();
+            _channel.Abort();
             throw;
-        }
-    }
-
-    // If the program or the connection has ended, the reader of the output receives the reason.
-    private async Task SendAsync(ExecRequest request, CancellationToken cancellationToken)
-    {
-        await _sending.WaitAsync(cancellationToken);
-        try
-        {
-            await _call.RequestStream.WriteAsync(request, cancellationToken);
-        }
-        catch (Exception e) when (e is RpcException or InvalidOperationException or IOException)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-        }
-        finally
-        {
-            _sending.Release();
         }
     }
 }

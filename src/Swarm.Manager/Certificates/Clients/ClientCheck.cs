@@ -28,7 +28,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         return continuation(request, context);
     }
 
-    // These calls always run on the leader, too.
+    // Broadcasts and task streams also run on followers, which reject a client until they have its record.
     public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,

@@ -32,8 +32,8 @@ internal sealed partial class NodeRequestsMachine
         ];
     }
 
-    /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectExec"/>.</summary>
-    /// <returns>The id of the request. Call <see cref="EndExec"/> when the request ends.</returns>
+    /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectCall"/>.</summary>
+    /// <returns>The id of the request. Call <see cref="EndCall"/> when the request ends.</returns>
     /// <exception cref="SwarmException">The node cannot execute the request now.</exception>
     public string StartImages(Node node, DateTimeOffset now)
     {
@@ -46,7 +46,7 @@ internal sealed partial class NodeRequestsMachine
         }
 
         return _nodes.ContainsKey(node.Id) || node.Status?.State == Api.NodeStatus.Types.State.Ready
-            ? Start(new ExecCall(ids.NewId(), node.Id) { IsForImages = true }, now)
+            ? Start(new ImageCall(ids.NewId(), node.Id), now)
             : throw new SwarmException(
                 SwarmErrorCode.Unavailable,
                 "the node is not connected. Repeat the request for this node when it is READY again"

@@ -34,7 +34,7 @@ internal sealed partial class NodeRequestsService
                 throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
             }
 
-            _runner.StepOrThrow(_ => _machine.ConnectExec(call.Id!, nodeId));
+            _runner.StepOrThrow(_ => _machine.ConnectCall(call.Id!, nodeId));
             await call.ServeNodeAsync(requestStream, responseStream, context.CancellationToken);
         });
     }
@@ -84,7 +84,7 @@ internal sealed partial class NodeRequestsService
         );
     }
 
-    private static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}";
+    internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}";
 
     // A problem of one node is a result. So the other nodes continue.
     private async Task UseImagesAsync(
@@ -151,7 +151,7 @@ internal sealed partial class NodeRequestsService
         if (call.Id is { } id)
         {
             _images.Remove(id);
-            _runner.Step(_ => _machine.EndExec(id));
+            _runner.Step(_ => _machine.EndCall(id));
         }
     }
 

@@ -472,6 +472,7 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
                 await introducer.DisposeAsync();
             }
 
+            manager.CloseTaskStreams();
             await local.DisposeAsync();
             if (Server is { } server)
             {

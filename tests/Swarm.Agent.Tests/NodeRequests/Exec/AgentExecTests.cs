@@ -6,6 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Tests.Agents;
 
@@ -27,21 +28,21 @@ public sealed class AgentExecTests
     {
         (FakeExecCall call, FakeExec exec) = StartExec();
         Assert.Equal(("sh", 80u), (exec.Start.Command[0], exec.Start.TerminalSize.Columns));
-        Assert.NotNull(call.Messages[1].Response.Started);
+        Assert.True(call.Messages[0].Accepted);
 
-        call.Requests.Send(new ExecRequest { Input = ByteString.CopyFromUtf8("ls") });
+        call.Requests.Send(new TaskFrame { Data = ByteString.CopyFromUtf8("ls") });
         call.Requests.Send(
-            new ExecRequest
+            new TaskFrame
             {
                 TerminalSize = new TerminalSize { Rows = 50, Columns = 100 },
             }
         );
-        call.Requests.Send(new ExecRequest { InputEnded = true });
+        call.Requests.Send(new TaskFrame { End = true });
         exec.Write("file-1");
         exec.Write("warning", LogStream.Stderr);
-        _world.Until(() => exec.Inputs.Count == 3 && call.Messages.Count == 4, "the input and output");
+        _world.Until(() => exec.Inputs.Count == 3 && call.Messages.Count == 3, "the input and output");
         Assert.Equal(["ls", "<100x50>", "<end>"], exec.Inputs);
-        Assert.Equal(("file-1", "warning"), (call.Output, call.Messages[3].Response.ErrorOutput.ToStringUtf8()));
+        Assert.Equal(("file-1", "warning"), (call.Output, call.Messages[2].ErrorData.ToStringUtf8()));
 
         exec.End(3);
         _world.Until(() => call.ExitCode == 3, "the exit code");
@@ -61,20 +62,93 @@ public sealed class AgentExecTests
         Assert.Null(call.ExitCode);
     }
 
-    // The node reads the end of the call only after the waiting input.
     [Fact]
     public void Exec_ClientDisconnectsWhileTheProgramDoesNotRead_EndsTheProgram()
     {
         (FakeExecCall call, FakeExec exec) = StartExec();
         exec.Reads = false;
-        call.Requests.Send(new ExecRequest { Input = ByteString.CopyFromUtf8("1") });
-        call.Requests.Send(new ExecRequest { Input = ByteString.CopyFromUtf8("2") });
+        call.Requests.Send(new TaskFrame { Data = ByteString.CopyFromUtf8("1") });
+        call.Requests.Send(new TaskFrame { Data = ByteString.CopyFromUtf8("2") });
         _world.For(TimeSpan.FromSeconds(30));
         Assert.False(exec.IsDisposed);
 
         call.IsLost = true;
+        call.Requests.End(StatusCode.Unavailable);
 
-        _world.Until(() => exec.IsDisposed, "the end of the program");
+        _world.Until(() => exec.IsDisposed, "the end of the program", TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public void Exec_ClientFallsSilent_EndsTheProgram()
+    {
+        (_, FakeExec exec) = StartExec();
+
+        _world.Until(() => exec.IsDisposed, "the end of the program", TimeSpan.FromSeconds(91));
+    }
+
+    [Fact]
+    public void Exec_ClientIgnoresFlowControl_IsDisconnected()
+    {
+        (FakeExecCall call, FakeExec exec) = StartExec();
+        exec.Reads = false;
+
+        for (int i = 0; i < 10; i++)
+        {
+            call.Requests.Send(new TaskFrame { Data = ByteString.CopyFrom(new byte[TaskChannel.MaxDataBytes]) });
+        }
+
+        _world.Until(() => call.Requests.IsOver && exec.IsDisposed, "the disconnect", TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public void Exec_LastTaskIsRemoved_FailsAndTheNodeStopsListening()
+    {
+        (FakeExecCall call, FakeExec exec) = StartExec();
+
+        _manager.Send(Samples.Incremental("1", "2", Samples.RemoveTask("t1")));
+
+        _world.Until(() => exec.IsDisposed && call.Result is not null, "the result");
+        Assert.Equal(TaskChannel.TaskGoneReason, call.Result?.Reason);
+        Assert.False(_manager.Dials!.IsOver);
+        _world.Until(() => _manager.Dials.IsOver, "the listener to close", TimeSpan.FromSeconds(61));
+    }
+
+    [Fact]
+    public void Exec_TaskHasStopped_FailsWithTheReason()
+    {
+        StartAgent();
+        _world.Executor.World["t1"].End(0);
+        _world.UntilReported("t1", TaskState.Complete);
+
+        FakeExecCall call = Connect("t1", "sh");
+
+        _world.Until(() => call.Result is not null, "the result");
+        Assert.Equal(TaskChannel.TaskStoppedReason, call.Result?.Reason);
+    }
+
+    [Fact]
+    public void Request_OvertakesTheAssignment_WaitsForIt()
+    {
+        StartAgent();
+        FakeExecCall call = Connect(new TaskRequest { TaskId = "t2", Start = true });
+        _world.For(TimeSpan.FromSeconds(1));
+        Assert.Empty(call.Messages);
+
+        _manager.Send(Samples.Incremental("1", "2", Samples.Put(Samples.Task("t2"))));
+
+        _world.Until(() => call.Result is { ErrorCode: "" }, "the result", TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public void FilesAndPorts_ExecIsNotAllowedOnTheNode_AreRejected()
+    {
+        _world.Options.MaxExecs = 0;
+        StartAgent();
+
+        FakeExecCall[] calls = [Connect(new() { TaskId = "t1", Download = "/" }), Connect(new() { TaskId = "t1", Connect = 80 })];
+
+        _world.Until(() => calls.All(static call => call.Result is not null), "the results");
+        Assert.All(calls, static call => Assert.Contains("does not allow", call.Result?.Message, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -133,11 +207,11 @@ public sealed class AgentExecTests
         exec.Failure = new SwarmException(SwarmErrorCode.Unavailable, "the engine stopped");
         exec.Write("");
 
-        _world.Until(() => call.Messages[^1].Rejection == "the engine stopped", "the reason");
+        _world.Until(() => call.Result?.Message == "the engine stopped", "the reason");
     }
 
     [Theory]
-    [InlineData("t2", "sh", "task t2 does not run on this node any longer")]
+    [InlineData("t2", "sh", "task t2 not found. It may have been removed")]
     [InlineData("t1", "missing", "command not found: missing")]
     public void Exec_CannotStart_ClientReceivesTheReason(string task, string command, string reason)
     {
@@ -146,33 +220,33 @@ public sealed class AgentExecTests
 
         FakeExecCall call = Connect(task, command);
 
-        _world.Until(() => call.Messages.Count == 2, "the response");
-        Assert.Equal(reason, call.Messages[1].Rejection);
+        _world.Until(() => call.Messages.Count == 1, "the response");
+        Assert.Equal(reason, call.Result?.Message);
     }
 
     [Fact]
     public void Exec_ExecutorIsNotReadyAfterARestart_ClientReceivesTheReason()
     {
         StartAgent();
-        FakeStream<NodeRequest> before = _manager.Requests!;
+        FakeStream<TaskDial> before = _manager.Dials!;
         var ready = new TaskCompletionSource();
         _world.Executor.ReconciliationReady = ready.Task;
         _world.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
         _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _world.Start();
-        _world.Until(() => _manager.Requests != before && _world.Agent.TaskCounts.Count > 0, "the new stream of requests");
+        _world.Until(() => _manager.Dials != before && _world.Agent.TaskCounts.Count > 0, "the new stream of requests");
 
         FakeExecCall call = Connect("t1", "sh");
 
-        _world.Until(() => call.Messages.Count == 2, "the response");
-        Assert.StartsWith("task t1 is not ready yet", call.Messages[1].Rejection, StringComparison.Ordinal);
+        _world.Until(() => call.Messages.Count == 1, "the response");
+        Assert.StartsWith("task t1 is not ready yet", call.Result?.Message, StringComparison.Ordinal);
 
         ready.SetResult();
         _world.Until(() => _world.Executor.Calls.Count(static c => c == "create t1") == 2, "the new controller");
         FakeExecCall next = Connect("t1", "sh");
-        _world.Until(() => next.Messages.Count == 2, "the start of the program");
-        Assert.NotNull(next.Messages[1].Response.Started);
+        _world.Until(() => next.Messages.Count == 1, "the start of the program");
+        Assert.True(next.Messages[0].Accepted);
     }
 
     [Fact]
@@ -183,8 +257,8 @@ public sealed class AgentExecTests
 
         FakeExecCall second = Connect("t1", "sh");
 
-        _world.Until(() => second.Messages.Count == 2, "the response");
-        Assert.Contains("already runs 1 programs", second.Messages[1].Rejection, StringComparison.Ordinal);
+        _world.Until(() => second.Messages.Count == 1, "the response");
+        Assert.Contains("already runs 1 programs", second.Result?.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -195,15 +269,15 @@ public sealed class AgentExecTests
 
         FakeExecCall call = Connect("t1", "sh");
 
-        _world.Until(() => call.Messages.Count == 2, "the response");
-        Assert.Contains("does not allow programs", call.Messages[1].Rejection, StringComparison.Ordinal);
+        _world.Until(() => call.Messages.Count == 1, "the response");
+        Assert.Contains("does not allow programs", call.Result?.Message, StringComparison.Ordinal);
     }
 
     private (FakeExecCall Call, FakeExec Exec) StartExec()
     {
         StartAgent();
         FakeExecCall call = Connect("t1", "sh");
-        _world.Until(() => call.Messages.Count == 2, "the start of the program");
+        _world.Until(() => call.Messages.Count == 1, "the start of the program");
         return (call, _world.Executor.World["t1"].Execs[^1]);
     }
 
@@ -211,27 +285,23 @@ public sealed class AgentExecTests
     {
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
-        _world.Until(() => _manager.Requests is not null, "the stream of requests");
+        _world.Until(() => _manager.Dials is not null, "the stream of requests");
     }
 
     private FakeExecCall Connect(string task, string command)
     {
+        var size = new TerminalSize { Rows = 24, Columns = 80 };
+        var start = new ExecStart { Command = { command }, TerminalSize = size };
+        return Connect(new TaskRequest { TaskId = task, Exec = start });
+    }
+
+    private FakeExecCall Connect(TaskRequest request)
+    {
         int before = _manager.Execs.Count;
-        _manager.Requests!.Send(new NodeRequest { ExecId = "e1" });
-        _world.Until(() => _manager.Execs.Count > before && _manager.Execs[^1].Messages.Count == 1, "the node to connect");
+        _manager.Dials!.Send(new TaskDial { Count = 1 });
+        _world.Until(() => _manager.Execs.Count > before, "the node to connect");
         FakeExecCall call = _manager.Execs[^1];
-        Assert.Equal("e1", call.Messages[0].ExecId);
-        call.Requests.Send(
-            new ExecRequest
-            {
-                Start = new ExecStart
-                {
-                    TaskId = task,
-                    Command = { command },
-                    TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
-                },
-            }
-        );
+        call.Requests.Send(new TaskFrame { Request = request });
         return call;
     }
 }

@@ -88,5 +88,5 @@ public sealed class TaskExecTests
 
     private static string TextOf(ExecOutput output) => Encoding.UTF8.GetString(output.Data.Span);
 
-    private Task<TestManager> StartAsync() => TestManager.StartAsync(others: [Exec.BindService(_execs)]);
+    private Task<TestManager> StartAsync() => TestManager.StartAsync(others: [TaskStreams.BindService(_execs)]);
 }

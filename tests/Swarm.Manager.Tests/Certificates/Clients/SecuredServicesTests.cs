@@ -21,7 +21,7 @@ public sealed class SecuredServicesTests
         );
 
         Assert.Contains("/docker.swarmkit.v1.Control/ListNodes", errors.Keys);
-        Assert.Contains("/swarm.ext.v1.Exec/Start", errors.Keys);
+        Assert.Contains("/swarm.ext.v1.TaskStreams/Open", errors.Keys);
         Assert.All(errors, static error => Assert.Contains(Revoked, error.Value, StringComparison.Ordinal));
     }
 

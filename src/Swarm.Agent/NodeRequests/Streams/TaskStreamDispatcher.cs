@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>Admits clients' operations on this node's tasks, and runs them. Runs only in the agent's mailbox.</summary>
+internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet tasks, Mailbox mailbox, ILogger logger)
+{
+    // Each kind of operation is counted separately, so that tunnels cannot starve runs.
+    private const int MaxPerKind = 4096;
+    private const int MaxTunnelsPerTask = 2048;
+    private static readonly TimeSpan AssignmentTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<string, List<Operation>> _byTask = new(StringComparer.Ordinal);
+    private readonly Dictionary<Kind, int> _counts = [];
+
+    internal void TaskAdded(string id) => _byTask.GetValueOrDefault(id)?.ForEach(static operation => operation.Assigned.TrySetResult());
+
+    internal void TaskRemoved(string id)
+    {
+        foreach (Operation operation in _byTask.GetValueOrDefault(id) ?? [])
+        {
+            operation.Channel.Complete(TaskChannel.TaskGone(id));
+            mailbox.Post(() => Cancel(operation));
+        }
+    }
+
+    /// <summary>Runs an operation, and returns once its channel is closed. Failures are sent to the client.</summary>
+    internal async Task ServeAsync(TaskChannel channel)
+    {
+        var operation = new Operation(channel, new CancellationTokenSource());
+        string id = channel.Request.TaskId;
+        Kind kind = channel.Request.OperationCase;
+        Task watching = CancelWhenClosedAsync(operation);
+        _byTask.TryAdd(id, []);
+        _byTask[id].Add(operation);
+        _counts[kind] = _counts.GetValueOrDefault(kind) + 1;
+        try
+        {
+            CheckLimits(id, kind);
+            await RunAsync(await FindTaskAsync(operation), channel, operation.Closed.Token);
+            channel.Complete(null);
+        }
+        catch (Exception e)
+        {
+            // Whatever an executor throws affects only this operation.
+            SwarmErrorCode code = e is OperationCanceledException ? SwarmErrorCode.Unavailable : SwarmErrorCode.FailedPrecondition;
+            channel.Complete(e as SwarmException ?? new SwarmException(code, e.Message));
+        }
+
+        _counts[kind]--;
+        _byTask[id].Remove(operation);
+        if (_byTask[id].Count == 0)
+        {
+            _byTask.Remove(id);
+        }
+
+        await watching;
+    }
+
+    private static SwarmException NotRunning(TaskRunner task)
+    {
+        TaskState state = task.Machine.Status.State;
+        string message = $"task {task.Id} is not running. Its state is {state.ToString().ToUpperInvariant()}";
+        return new SwarmException(SwarmErrorCode.FailedPrecondition, message)
+        {
+            Reason = state.IsTerminal() ? TaskChannel.TaskStoppedReason : null,
+        };
+    }
+
+    private void CheckLimits(string id, Kind kind)
+    {
+        string? excess = kind switch
+        {
+            Kind.Exec when options.MaxExecs > 0 && _counts[kind] > options.MaxExecs =>
+                $"this node already runs {options.MaxExecs} programs for clients",
+            Kind.Connect when _byTask[id].Count(static o => o.Channel.Request.Connect > 0) > MaxTunnelsPerTask =>
+                $"task {id} already has {MaxTunnelsPerTask} open connections",
+            not Kind.Exec when _counts[kind] > MaxPerKind => $"this node is already serving {MaxPerKind} {kind} operations",
+            _ => null,
+        };
+        if (excess is not null)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"{excess}, which is the maximum. Close one first");
+        }
+    }
+
+    // A request can overtake the assignment of its task.
+    private async Task<TaskRunner> FindTaskAsync(Operation operation)
+    {
+        string id = operation.Channel.Request.TaskId;
+        using var timeout = new CancellationTokenSource(AssignmentTimeout, mailbox.Time);
+        if (tasks.Find(id) is null)
+        {
+            using CancellationTokenRegistration registration = timeout.Token.Register(() => operation.Assigned.TrySetResult());
+            await operation.Assigned.Task;
+        }
+
+        try
+        {
+            await tasks.WhenControllerDecidedAsync(id).WaitAsync(timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"task {id} is not ready yet: its executor is starting. Try again later");
+        }
+
+        return tasks.Find(id) is { Machine: { IsUnassigned: false, Task.DesiredState: not TaskState.Remove } } task
+            ? task
+            : throw TaskChannel.TaskGone(id);
+    }
+
+    private async Task RunAsync(TaskRunner task, TaskChannel channel, CancellationToken closed)
+    {
+        closed.ThrowIfCancellationRequested();
+        Kind kind = channel.Request.OperationCase;
+        if (options.MaxExecs == 0 && (kind == Kind.Exec || !TaskSettings.IsStandalone(task.Machine.Task)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "this node does not allow programs in its tasks, or access to the files and ports of its services"
+            );
+        }
+
+        if (kind is Kind.Start or Kind.StartCommand or Kind.ReadOutput or Kind.CancelCommand)
+        {
+            await task.ServeAsync(channel.Request, channel, closed);
+            return;
+        }
+
+        TaskState earliest = kind is Kind.Upload or Kind.Download ? TaskState.Ready : TaskState.Running;
+        if (task.Controller is not { } controller || task.Machine.Status.State < earliest || IsTooLate())
+        {
+            throw NotRunning(task);
+        }
+
+        try
+        {
+            var session = new ExecutorStream(controller, RuntimePlugins.NameOf(task.Machine.Task), channel, task.ExecutorMailbox, logger);
+            await task.ExecutorMailbox.RunAsync(() => session.RunAsync(closed));
+        }
+        catch (Exception) when (IsTooLate())
+        {
+            throw NotRunning(task);
+        }
+
+        bool IsTooLate() => kind != Kind.Download && task.Machine.Status.State.IsTerminal();
+    }
+
+    private async Task CancelWhenClosedAsync(Operation operation)
+    {
+        await operation.Channel.Closed;
+        Cancel(operation);
+    }
+
+    private void Cancel(Operation operation) =>
+        CancellationGuard.Cancel(
+            operation.Closed,
+            error => CancellationGuard.LogCallbackThrew(logger, $"of task {operation.Channel.Request.TaskId}", error)
+        );
+
+    private sealed class Operation(TaskChannel channel, CancellationTokenSource closed)
+    {
+        public TaskChannel Channel => channel;
+
+        public CancellationTokenSource Closed => closed;
+
+        public TaskCompletionSource Assigned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

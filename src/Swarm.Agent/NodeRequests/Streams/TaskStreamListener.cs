@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
+using Swarm.Agent.Tasks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>
+/// Keeps the node reachable for clients while it has tasks. It has its own connection, because sessions need a leader and streams must
+/// outlive them. Runs only in the agent's mailbox.
+/// </summary>
+#pragma warning disable CA1001 // The token source has no timer.
+internal sealed partial class TaskStreamListener
+#pragma warning restore CA1001
+{
+    private const uint MaxDials = 16_384;
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(5);
+
+    private readonly TaskSet _tasks;
+    private readonly TaskStreamDispatcher _dispatcher;
+    private readonly IRpcConnector _connector;
+    private readonly ManagerPicker _managers;
+    private readonly Mailbox _mailbox;
+    private readonly Lazy<Mailbox> _transferMailbox;
+    private readonly ILogger _logger;
+    private readonly CancellationToken _stopping;
+    private CancellationTokenSource? _loop;
+    private string _preferred = "";
+
+    // Null until the first attempt to open a session has succeeded or failed.
+    private bool? _hasSession;
+
+    internal TaskStreamListener(
+        SwarmAgentOptions options,
+        TaskSet tasks,
+        IRpcConnector connector,
+        ManagerPicker managers,
+        IMailboxFactory mailboxes,
+        Mailbox mailbox,
+        ILogger logger,
+        CancellationToken stopping
+    )
+    {
+        _tasks = tasks;
+        _connector = connector;
+        _managers = managers;
+        _mailbox = mailbox;
+        _logger = logger;
+        _stopping = stopping;
+        _dispatcher = new TaskStreamDispatcher(options, tasks, mailbox, logger);
+
+        // Bulk transfers must not delay heartbeats.
+        _transferMailbox = new Lazy<Mailbox>(() => mailboxes.Create($"streams-{options.NodeId}"));
+
+        var clock = new MonotonicClock(mailbox.Time);
+        var idle = new MailboxTimer(mailbox, () => clock.Now, Update);
+        tasks.Added += task =>
+        {
+            _dispatcher.TaskAdded(task.Id);
+            Update();
+        };
+        tasks.Removed += id =>
+        {
+            _dispatcher.TaskRemoved(id);
+            idle.Set(clock.Now + IdleTimeout);
+        };
+        stopping.Register(() =>
+        {
+            idle.Set(null);
+            Update();
+        });
+    }
+
+    private bool ShouldListen => _hasSession is not null && !_stopping.IsCancellationRequested && _tasks.Assigned.Any();
+
+    internal void SessionOpened(string manager)
+    {
+        _hasSession = true;
+        _preferred = manager;
+        Restart();
+    }
+
+    internal void SessionLost()
+    {
+        if (_hasSession != false)
+        {
+            _hasSession = false;
+            Restart();
+        }
+    }
+
+    private void Update()
+    {
+        if (_loop is null || !ShouldListen)
+        {
+            Restart();
+        }
+    }
+
+    private void Restart()
+    {
+        _loop?.Cancel();
+        _loop = ShouldListen ? new CancellationTokenSource() : null;
+        if (_loop is { } loop)
+        {
+            _mailbox.Post(() => RunAsync(loop.Token));
+        }
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        var backoff = new ExponentialBackoff(_mailbox.Time, MinRetryDelay, MaxRetryDelay);
+        HashSet<string> excluded = [""];
+        int failures = 0;
+        while (!stop.IsCancellationRequested)
+        {
+            string[] candidates = [.. _managers.Peers.Select(static p => p.Peer.Address).Prepend(_preferred).Except(excluded)];
+            if (candidates.Length == 0)
+            {
+                return;
+            }
+
+            string manager = candidates[failures++ % candidates.Length];
+            try
+            {
+                await ListenAsync(manager, () => failures = 0, stop);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+            {
+                // A SwarmKit manager.
+                excluded.Add(manager);
+                continue;
+            }
+            catch (Exception e)
+            {
+                LogInterrupted(_logger, ErrorText.Of(e));
+            }
+
+            await LimitedWait.DelayAsync(backoff.Next(), _mailbox.Time, stop);
+        }
+    }
+
+    private async Task ListenAsync(string manager, Action onGreeting, CancellationToken stop)
+    {
+        await using var connection = new SharedConnection(_connector.Connect(manager, SwarmAgentOptions.ManagerServerName));
+        using var expiry = new CancellationTokenSource(GreetingTimeout, _mailbox.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, stop);
+        var client = new TaskStreams.TaskStreamsClient(connection.Invoker);
+        using AsyncServerStreamingCall<TaskDial> call = client.Listen(new TaskListenRequest(), cancellationToken: end.Token);
+        while (await call.ResponseStream.MoveNext(end.Token) && !stop.IsCancellationRequested)
+        {
+            onGreeting();
+            if (_hasSession == false)
+            {
+                _preferred = manager;
+            }
+
+            // Heartbeats vouch for the session's manager. Any other one could fall silent unnoticed.
+            expiry.CancelAfter(_hasSession == true && manager == _preferred ? Timeout.InfiniteTimeSpan : RenewalInterval);
+            for (uint i = 0; i < Math.Min(call.ResponseStream.Current.Count, MaxDials); i++)
+            {
+                _mailbox.Observe(DialAsync(connection));
+            }
+        }
+    }
+
+    private async Task DialAsync(SharedConnection shared)
+    {
+        await using SharedConnection connection = shared.AddUser();
+        Mailbox transfers = _transferMailbox.Value;
+        TaskChannel channel;
+        try
+        {
+            channel = await transfers.RunAsync(() => TaskChannel.AcceptAsync(connection.Invoker, transfers.Time, _stopping));
+        }
+        catch (Exception e)
+        {
+            LogInterrupted(_logger, ErrorText.Of(e));
+            return;
+        }
+
+        using CancellationTokenRegistration registration = _stopping.Register(channel.Abort);
+        await _dispatcher.ServeAsync(channel);
+    }
+
+    [LoggerMessage(
+        EventId = 141,
+        EventName = "TaskStreamInterrupted",
+        Level = LogLevel.Debug,
+        Message = "A task stream to a manager was interrupted: {Reason}"
+    )]
+    private static partial void LogInterrupted(ILogger logger, string reason);
+
+    /// <summary>Stays open until the listener and every stream that it started have disposed it.</summary>
+    private sealed class SharedConnection(IRpcConnection connection) : IAsyncDisposable
+    {
+        private int _users = 1;
+
+        public CallInvoker Invoker => connection.Invoker;
+
+        public SharedConnection AddUser()
+        {
+            _users++;
+            return this;
+        }
+
+        public ValueTask DisposeAsync() => --_users == 0 ? connection.DisposeAsync() : ValueTask.CompletedTask;
+    }
+}

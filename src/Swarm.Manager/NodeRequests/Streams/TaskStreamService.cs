@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Connects clients to the nodes of their tasks. It runs on every manager, and needs no leader. Thread-safe.</summary>
+internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboard nodes, Mailbox mailbox, ILogger logger)
+    : TaskStreams.TaskStreamsBase,
+        IAsyncDisposable
+{
+    // Applies to tunnels and to other operations separately, so that tunnels cannot starve runs.
+    private const int MaxStreams = 16_384;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReplicationTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private int _tunnels;
+    private int _operations;
+
+    public override Task Open(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
+        ServerCallContext context
+    ) => RunAsync(context, (caller, closed) => OpenAsync(caller, requestStream, responseStream, closed));
+
+    public override Task Relay(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
+        ServerCallContext context
+    ) =>
+        RunAsync(context, async (_, closed) =>
+        {
+            TaskFrame first = await ReadFirstAsync(requestStream, closed);
+            using NodePipe? pipe = await nodes.ReachAsync(first.NodeId, askOthers: false, closed);
+            if (pipe is not null)
+            {
+                await responseStream.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
+                await pipe.RelayAsync(requestStream, responseStream, closed);
+            }
+        });
+
+    public override Task Listen(TaskListenRequest request, IServerStreamWriter<TaskDial> responseStream, ServerCallContext context) =>
+        RunAsync(context, (caller, closed) => nodes.ListenAsync(caller.NodeId, responseStream, closed));
+
+    public override Task Serve(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
+        ServerCallContext context
+    ) =>
+        RunAsync(context, async (caller, _) =>
+        {
+            var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (nodes.TryOffer(caller.NodeId, new NodePipe(requestStream, responseStream, () => released.TrySetResult())))
+            {
+                await released.Task;
+            }
+        });
+
+    /// <summary>Breaks all streams, and rejects new ones.</summary>
+    public void Stop() => mailbox.Post(() => _stopping.Cancel());
+
+    public async ValueTask DisposeAsync()
+    {
+        Stop();
+        await mailbox.RunAsync(() => nodes.DisposeAsync().AsTask());
+    }
+
+    private Task RunAsync(ServerCallContext context, Func<ICallerIdentity, CancellationToken, Task> handle)
+    {
+        ICallerIdentity caller = context.GetCaller();
+        CancellationToken disconnected = context.CancellationToken;
+        return mailbox.RunAsync(async () =>
+        {
+            using var closed = CancellationTokenSource.CreateLinkedTokenSource(disconnected, _stopping.Token);
+            closed.Token.ThrowIfCancellationRequested();
+            await handle(caller, closed.Token);
+        });
+    }
+
+    private async Task OpenAsync(
+        ICallerIdentity caller,
+        IAsyncStreamReader<TaskFrame> fromClient,
+        IServerStreamWriter<TaskFrame> toClient,
+        CancellationToken closed
+    )
+    {
+        await toClient.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
+        TaskRequest request = (await ReadFirstAsync(fromClient, closed)).Request ?? new TaskRequest();
+        TaskRequestRules.Check(request);
+        try
+        {
+            if (++CountOf(request) > MaxStreams)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"this manager is already relaying {MaxStreams} streams of this kind. Close some, or use another manager"
+                );
+            }
+
+            ClusterTask task = await FindTaskAsync(request.TaskId, closed);
+            string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
+            using NodePipe pipe =
+                await nodes.ReachAsync(task.NodeId, askOthers: true, closed)
+                ?? throw new SwarmException(SwarmErrorCode.Unavailable, $"the task's node {nodeName} is not responding. Try again later");
+            Audit(caller, request, task);
+            pipe.Send(new TaskFrame { Request = request });
+            await pipe.RelayAsync(fromClient, toClient, closed);
+        }
+        finally
+        {
+            CountOf(request)--;
+        }
+    }
+
+    private ref int CountOf(TaskRequest request) => ref request.Connect > 0 ? ref _tunnels : ref _operations;
+
+    private async Task<TaskFrame> ReadFirstAsync(IAsyncStreamReader<TaskFrame> frames, CancellationToken closed)
+    {
+        using var timeout = new CancellationTokenSource(RequestTimeout, mailbox.Time);
+        using CancellationTokenRegistration registration = closed.Register(timeout.Cancel);
+        return await frames.MoveNext(timeout.Token) ? frames.Current : new TaskFrame();
+    }
+
+    // The task's state is deliberately not checked: only its node knows whether it is running right now.
+    private async Task<ClusterTask> FindTaskAsync(string id, CancellationToken closed)
+    {
+        ClusterTask? task = store.Committed.Get<ClusterTask>(id);
+        if (task is not { NodeId.Length: > 0 } && !store.IsLeading)
+        {
+            // The caller may have heard from the leader before this follower did.
+            using FeedReader feed = store.Feed.Subscribe(1, [ObjectKind.Task]);
+            using var timeout = new CancellationTokenSource(ReplicationTimeout, mailbox.Time);
+            using CancellationTokenRegistration registration = timeout.Token.Register(feed.Dispose);
+            while (task is not { NodeId.Length: > 0 } && !timeout.IsCancellationRequested && await feed.WaitAsync(closed))
+            {
+                while (feed.TryRead(out FeedItem? item))
+                {
+                    task = item.View.Get<ClusterTask>(id);
+                }
+            }
+        }
+
+        return task switch
+        {
+            null or { DesiredState: TaskState.Remove } => throw TaskChannel.TaskGone(id),
+            { NodeId.Length: 0 } => throw new SwarmException(SwarmErrorCode.Unavailable, $"task {id} has not been assigned to a node"),
+            _ => task,
+        };
+    }
+
+    // Returns the node's name for error messages.
+    internal static string CheckNode(string nodeId, NodeDescription? description)
+    {
+        string name = description?.Hostname is { Length: > 0 } hostname ? $"{hostname} ({nodeId})" : nodeId;
+        if (description?.Engine is { } engine && !engine.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.Supervision)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the task's node {name} does not support this, because it runs Docker in swarm mode, SwarmKit or an older version. "
+                    + "Use 'docker exec' or 'docker cp' on that node"
+            );
+        }
+
+        return name;
+    }
+
+    private void Audit(ICallerIdentity caller, TaskRequest request, ClusterTask task)
+    {
+        if ((request.Exec ?? request.StartCommand?.Program) is { } program)
+        {
+            LogExec(logger, NodeRequestsService.Describe(caller), ForeignText.Clean(program.Command[0]), task.Id);
+        }
+        else if (!TaskSettings.IsStandalone(task))
+        {
+            LogAccess(logger, NodeRequestsService.Describe(caller), request.OperationCase, task.Id);
+        }
+    }
+
+    // The arguments can contain passwords, so only the program is logged.
+    [LoggerMessage(
+        EventId = 245,
+        EventName = "ExecStarted",
+        Level = LogLevel.Information,
+        Message = "{Caller} starts {Program} in task {TaskId}"
+    )]
+    private static partial void LogExec(ILogger logger, string caller, string program, string taskId);
+
+    [LoggerMessage(
+        EventId = 244,
+        EventName = "TaskAccessed",
+        Level = LogLevel.Information,
+        Message = "{Caller} requested {Operation} on task {TaskId}"
+    )]
+    private static partial void LogAccess(ILogger logger, string caller, TaskRequest.OperationOneofCase operation, string taskId);
+}
