@@ -2,9 +2,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
-using Swarm.Hosting;
-using Swarm.Runtime.Process;
 
 // Accepts the basic flags of swarmd, so it can stand in for it in the ./run.sh walkthrough.
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
@@ -24,8 +21,5 @@ builder.Configuration.AddCommandLine(
 builder
     .Services.AddSwarmNodeCore(builder.Configuration.GetSection("Swarm"))
     .UseProcessExecutor(process => process.DefaultUser = builder.Configuration["process-user"] ?? process.DefaultUser);
-builder
-    .Services.AddOptions<ProcessExecutorOptions>()
-    .Configure<IOptions<SwarmNodeOptions>>((process, node) => process.StateDirectory = Path.Combine(node.Value.StateDirectory, "process"));
 
 await builder.Build().RunAsync();

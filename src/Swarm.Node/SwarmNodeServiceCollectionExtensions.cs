@@ -17,6 +17,7 @@ using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -68,6 +69,7 @@ public static class SwarmNodeServiceCollectionExtensions
                     s.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
                 )
             );
+            services.TryAddSingleton(static s => new NodePaths(s.GetRequiredService<NodeStateDirectory>().Path));
             if (InspectionTool.Find() is { } tool)
             {
                 ApplicationWithoutNode.Configure(services, tool);

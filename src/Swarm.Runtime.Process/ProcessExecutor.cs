@@ -169,7 +169,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     /// <returns>A task that completes when everything is released.</returns>
     public async ValueTask DisposeAsync()
     {
-        _services.Watcher.Dispose();
+        _services.Watcher.Stop();
         ProcessRun[] runs;
         lock (_lock)
         {
@@ -183,6 +183,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
             await run.CleanedUp;
         }
 
+        _services.Watcher.Dispose();
         await _stateLock.DisposeAsync();
     }
 

@@ -7,8 +7,8 @@ namespace Swarm.Runtime.Process;
 public sealed class ProcessExecutorOptions
 {
     /// <summary>
-    /// The directory for the state of the executor. It contains one directory for each task. Required. Must be an absolute path. Created if
-    /// it does not exist. Only one executor can use it at a time.
+    /// The absolute path of the executor's state, with one directory per task. Created if missing. Only one executor can use it at a time.
+    /// <c>UseProcessExecutor</c> defaults it to <c>process</c> in the node's state directory; otherwise it is required.
     /// </summary>
     public string StateDirectory { get; set; } = "";
 

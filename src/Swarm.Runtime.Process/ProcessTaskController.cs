@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -12,6 +13,10 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
     : ITaskController,
         ITaskLogSource,
         ITaskExecSource,
+        ITaskAttachSource,
+        ITaskCommandSource,
+        ITaskFileSource,
+        ITaskConnectionSource,
         ITaskUsageSource,
         IContainerStatusSource,
         IPortStatusSource,
@@ -22,6 +27,8 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
     private bool _closed;
 
     public event EventHandler? StatusChanged;
+
+    public TimeSpan? RunTime => _run?.RunTime;
 
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         CallAsync(_ =>
@@ -91,14 +98,36 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
         }
     }
 
-    public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
-    {
-        ITaskExec? exec = null;
-        await CallAsync(async run =>
-            exec = await run.StartExecAsync(Expand(out ITaskDependencies expanded), expanded, start, cancellationToken)
+    public Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default) =>
+        GetAsync(run => run.StartExecAsync(Expand(out ITaskDependencies expanded), expanded, start, cancellationToken));
+
+    public Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    ) => GetAsync(run => run.AttachAsync(input, maxOutputBytes, cancellationToken));
+
+    public Task<ITaskCommand> StartCommandAsync(
+        ExecStart start,
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    ) =>
+        GetAsync(run =>
+            run.StartCommandAsync(Expand(out ITaskDependencies expanded), expanded, start, input, maxOutputBytes, cancellationToken)
         );
-        return exec!;
-    }
+
+    public Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default) =>
+        GetAsync(run => Task.FromResult(run.FindCommand(id)));
+
+    public Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default) =>
+        CallAsync(run => run.GetFiles(_task).WriteAsync(files, cancellationToken));
+
+    public IAsyncEnumerable<TaskFile> ReadFilesAsync(string path, CancellationToken cancellationToken = default) =>
+        Run().GetFiles(_task).ReadAsync(path, cancellationToken);
+
+    public Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default) =>
+        GetAsync(run => run.ConnectAsync(_task, dependencies.Networks, port, cancellationToken));
 
     public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) => Run().MeasureAsync();
 
@@ -146,6 +175,13 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
         }
 
         return _run;
+    }
+
+    private async Task<T> GetAsync<T>(Func<ProcessRun, Task<T>> call)
+    {
+        T result = default!;
+        await CallAsync(async run => result = await call(run));
+        return result;
     }
 
     private async Task CallAsync(Func<ProcessRun, Task> call)

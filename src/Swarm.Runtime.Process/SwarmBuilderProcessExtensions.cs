@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using Swarm.Runtime.Process;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -12,7 +13,7 @@ public static class SwarmBuilderProcessExtensions
     /// <summary>
     /// Lets the node run programs of its machine as tasks. Security: every user who can create services can then run programs on this node.
     /// </summary>
-    /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
+    /// <param name="configure">Sets the options. The state directory defaults to <c>process</c> in the node's.</param>
     /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
     public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions>? configure = null)
     {
@@ -27,6 +28,11 @@ public static class SwarmBuilderProcessExtensions
         return builder.UseExecutor(services =>
         {
             ProcessExecutorOptions options = services.GetRequiredService<IOptions<ProcessExecutorOptions>>().Value;
+            if (options.StateDirectory.Length == 0 && services.GetService<NodePaths>() is { } node)
+            {
+                options.StateDirectory = Path.Combine(node.StateDirectory, "process");
+            }
+
             return new ProcessExecutor(options, services.GetService<ILogger<ProcessExecutor>>(), services.GetService<TimeProvider>());
         });
     }

@@ -12,6 +12,7 @@ public static unsafe partial class LibC
     public const short POSIX_SPAWN_SETSIGDEF = 0x04;
     public const short POSIX_SPAWN_SETSIGMASK = 0x08;
     public const short POSIX_SPAWN_SETSID = 0x80;
+    public const short POSIX_SPAWN_SETCGROUP = 0x100;
 
     [LibraryImport("libc")]
     public static partial uint geteuid();
@@ -72,6 +73,9 @@ public static unsafe partial class LibC
 
     [LibraryImport("libc")]
     public static partial int posix_spawnattr_setsigmask(byte* attributes, byte* signals);
+
+    [LibraryImport("libc")]
+    public static partial int posix_spawnattr_setcgroup_np(byte* attributes, int cgroup);
 
     [LibraryImport("libc")]
     public static partial int posix_spawnattr_destroy(byte* attributes);

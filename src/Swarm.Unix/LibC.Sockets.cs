@@ -23,6 +23,9 @@ public static partial class LibC
     // fcntl.h
     internal const int F_SETFD = 2;
     internal const int FD_CLOEXEC = 1;
+    public const int F_SETPIPE_SZ = 1031;
+    public const int F_GETPIPE_SZ = 1032;
+    public const uint SPLICE_F_NONBLOCK = 2;
 
     /// <summary>Creates a socket. Child processes do not inherit it. The handle is invalid after an error.</summary>
     public static SafeFileHandle TryCreateSocket(int family, int type, int protocol) =>
@@ -52,7 +55,7 @@ public static partial class LibC
     internal static partial int shutdown(SafeHandle socket, int how);
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int fcntl(SafeHandle file, int command, int argument);
+    public static partial int fcntl(SafeHandle file, int command, int argument);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int socket(int family, int type, int protocol);

@@ -51,7 +51,7 @@ public static unsafe partial class LibC
     public static SafeFileHandle TryOpen(string path, int flags, uint mode = 0) => TryOpen(CurrentDirectory, ToCString(path), flags, mode);
 
     /// <summary>Opens a file in a directory. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
-    internal static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
+    public static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
     {
         int descriptor;
         do
@@ -140,13 +140,13 @@ public static unsafe partial class LibC
     private static partial int openat(SafeHandle directory, in byte path, int flags, uint mode);
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int mkdirat(SafeHandle directory, in byte path, uint mode);
+    public static partial int mkdirat(SafeHandle directory, in byte path, uint mode);
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int unlinkat(SafeHandle directory, in byte path, int flags);
+    public static partial int unlinkat(SafeHandle directory, in byte path, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int renameat2(SafeHandle from, in byte path, SafeHandle to, in byte newPath, uint flags);
+    public static partial int renameat2(SafeHandle from, in byte path, SafeHandle to, in byte newPath, uint flags);
 
     [LibraryImport("libc", SetLastError = true)]
     internal static partial int statx(SafeHandle directory, in byte path, int flags, uint mask, ref byte buffer);
@@ -189,6 +189,12 @@ public static unsafe partial class LibC
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int pipe2(int* ends, int flags);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int mkfifo(string path, uint mode);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint splice(SafeHandle from, nint fromOffset, SafeHandle to, ref long toOffset, nuint length, uint flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int link(string path, string newPath);

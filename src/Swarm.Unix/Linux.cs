@@ -28,18 +28,19 @@ public static class Linux
     public const int EBADMSG = 74;
     public const int EMSGSIZE = 90;
     public const int EOPNOTSUPP = 95;
+    public const int EDQUOT = 122;
 
     // fcntl.h
     public const int O_RDONLY = 0;
-    internal const int O_WRONLY = 1;
+    public const int O_WRONLY = 1;
     public const int O_RDWR = 2;
     public const int O_CREAT = 0x40;
-    internal const int O_EXCL = 0x80;
+    public const int O_EXCL = 0x80;
     internal const int O_NOCTTY = 0x100;
     public const int O_APPEND = 0x400;
-    internal const int O_NONBLOCK = 0x800;
+    public const int O_NONBLOCK = 0x800;
     public const int O_CLOEXEC = 0x80000;
-    internal const int O_PATH = 0x200000;
+    public const int O_PATH = 0x200000;
     internal const int AT_FDCWD = -100;
     internal const int AT_SYMLINK_NOFOLLOW = 0x100;
     internal const int AT_REMOVEDIR = 0x200;

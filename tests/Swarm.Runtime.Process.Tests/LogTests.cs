@@ -38,6 +38,7 @@ public sealed class LogTests : IDisposable
         string[] expected = ["one", "", "two\r", new('x', 100), new('x', 100), new('x', 50), "half", "rest"];
         List<TaskLogLine> lines = await ReadAsync(log, new LogSubscriptionOptions());
         Assert.Equal(expected, lines.Select(Text));
+        Assert.Equal(File.ReadAllText(RawPath), Concatenate(lines));
         Assert.Equal(new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero), lines[0].Timestamp);
         Assert.Equal(new DateTimeOffset(2026, 1, 2, 3, 4, 6, TimeSpan.Zero), lines[^1].Timestamp);
     }
@@ -75,6 +76,8 @@ public sealed class LogTests : IDisposable
         long bytes = Directory.GetFiles(_directory, "lines*").Sum(static path => new FileInfo(path).Length);
         Assert.InRange(bytes, 1, _options.MaxLogBytes + 200);
         List<TaskLogLine> lines = await ReadAsync(log, new LogSubscriptionOptions());
+        Assert.Contains("output was dropped", Text(lines[0]));
+        lines.RemoveAt(0);
         Assert.Equal(Enumerable.Range(5000 - lines.Count, lines.Count).Select(static i => $"line {i}"), lines.Select(Text));
         Assert.InRange(lines.Count, 400, 5000);
     }
@@ -98,7 +101,8 @@ public sealed class LogTests : IDisposable
 
         log.Complete();
         await reading.WaitAsync(TestLimits.Hang);
-        int[] numbers = [.. seen.Select(int.Parse)];
+        int[] numbers = [.. seen.Where(static line => line[0] != '[').Select(int.Parse)];
+        Assert.Equal(numbers.Length < 3000, seen.Count > numbers.Length);
         Assert.Equal(0, numbers[0]);
         Assert.Equal(2999, numbers[^1]);
         Assert.Equal(numbers.Order().Distinct(), numbers);
@@ -237,6 +241,26 @@ public sealed class LogTests : IDisposable
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000);
     }
+
+    [Fact]
+    public async Task Read_ShortAndLongLinesBelowTheLimit_AreExactAfterARestart()
+    {
+        _options.MaxLogBytes = 256 * 1024;
+        _options.MaxLogLineBytes = 16 * 1024;
+        string text = string.Join('\n', Enumerable.Range(0, 30_000)) + "\n" + new string('€', 20_000);
+        Write(text);
+        using (LineLog log = Open())
+        using (RawOutput raw = Raw(log))
+        {
+            raw.CopyNewOutput(last: true);
+        }
+
+        using LineLog reopened = Open();
+        Assert.Equal(text, Concatenate(await ReadAsync(reopened, new LogSubscriptionOptions())));
+    }
+
+    private static string Concatenate(List<TaskLogLine> lines) =>
+        string.Concat(lines.Select(static line => Text(line) + (line.IsPartial ? "" : "\n")));
 
     private static string Text(TaskLogLine line) => Encoding.UTF8.GetString(line.Data.Span);
 

@@ -139,6 +139,7 @@ public sealed class ServiceUsersTests : IDisposable
         new()
         {
             Id = id,
+            ServiceId = service,
             ServiceAnnotations = new Annotations { Name = service },
             Spec = new TaskSpec(),
         };

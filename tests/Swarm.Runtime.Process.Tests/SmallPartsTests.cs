@@ -120,7 +120,8 @@ public sealed class SmallPartsTests
     {
         string directory = Directory.CreateTempSubdirectory("swarm-cgroup-test-").FullName;
         var plan = new ProcessPlan("/bin/true", [], [], null, null, 15, TimeSpan.Zero, MemoryLimit: 1 << 20, NanoCpuLimit: 1_500_000_000);
-        new TaskCgroup(directory).Create(plan, 42);
+        new TaskCgroup(directory).Create(plan);
+        new TaskCgroup(directory).Add(42);
         Assert.Equal("1048576", File.ReadAllText(Path.Combine(directory, "memory.max")));
         Assert.Equal("150000 100000", File.ReadAllText(Path.Combine(directory, "cpu.max")));
         Assert.Equal([42], new TaskCgroup(directory).Members());

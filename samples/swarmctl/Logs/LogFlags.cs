@@ -57,6 +57,9 @@ internal sealed class LogFlags
         return options;
     }
 
+    /// <summary>Gets whether lines are printed without any prefix.</summary>
+    public bool IsBare(Invocation run) => run.Get(_raw) && !run.Get(_timestamps) && !run.Get(_details);
+
     /// <summary>Formats a line.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="message">The line.</param>

@@ -84,9 +84,17 @@ internal static class LogsCommand
         Names names = await run.ReadNamesAsync();
         Dictionary<string, ClusterTask> tasks = await ReadTasksAsync(run, selector);
         var lookedUp = new HashSet<string>(StringComparer.Ordinal);
+        (TextWriter Writer, string TaskId)? openLine = null;
         await foreach (LogMessage message in run.Client.Logs.ReadSortedAsync(selector, flags.GetOptions(run), run.Cancellation))
         {
             string id = message.Context.TaskId;
+            TextWriter writer = message.Stream == LogStream.Stderr ? run.Cli.Error : run.Output;
+            if (openLine is { } open && open != (writer, id))
+            {
+                await open.Writer.WriteLineAsync();
+                openLine = null;
+            }
+
             if (id.Length == 0 || message.Context.NodeId.Length == 0)
             {
                 // This message comes from the manager. It says which lines are missing.
@@ -105,11 +113,20 @@ internal static class LogsCommand
                 tasks.TryGetValue(id, out ClusterTask? task) && names.HasSlotNumber(task)
                     ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
                     : "";
-            TextWriter writer = message.Stream == LogStream.Stderr ? run.Cli.Error : run.Output;
-            await writer.WriteLineAsync(
+
+            // Without prefixes, the fragments of a long line are joined again.
+            bool isOpen = flags.IsBare(run) && !message.Data.Span.EndsWith("\n"u8);
+            await writer.WriteAsync(
                 flags.Format(run, message, names.Service(message.Context.ServiceId) + slot, names.Node(message.Context.NodeId))
+                    + (isOpen ? "" : writer.NewLine)
             );
+            openLine = isOpen ? (writer, id) : null;
             run.RequireReader();
+        }
+
+        if (openLine is { } last)
+        {
+            await last.Writer.WriteLineAsync();
         }
     }
 

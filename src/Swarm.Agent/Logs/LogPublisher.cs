@@ -83,6 +83,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
 
     private async Task ReadAsync(LogsOutput.Read read, Publication publication)
     {
+        string? error = null;
         try
         {
             // After a start, the executor first removes the leftovers of old tasks. Until then, the task has no controller.
@@ -111,11 +112,12 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         {
             // The executor's code failed. The output of other tasks is not affected.
             LogReadFailed(logger, read.TaskId, e.Message);
+            error = e.Message;
         }
 
         if (!publication.End.IsCancellationRequested)
         {
-            Execute(machine.ReaderEnded(read.SubscriptionId, read.TaskId));
+            Execute(machine.ReaderEnded(read.SubscriptionId, read.TaskId, error));
         }
     }
 

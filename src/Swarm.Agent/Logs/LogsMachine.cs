@@ -60,6 +60,11 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
                 Read(subscription, task.Id);
             }
 
+            if (!served)
+            {
+                AddNotice(subscription, $"node {options.NodeId} has too many log readers, so its output is missing. Try again later");
+            }
+
             subscription.Follows &= served;
             SendNext(subscription);
         }
@@ -106,8 +111,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Adds a line that a reader has read. The last chunk of a line ends with a line break, like the lines of other workers.
-    /// </summary>
+    /// <summary>Adds a line that a reader has read, and restores its line break if it had one.</summary>
     /// <param name="task">The task that wrote the line.</param>
     /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another line.</param>
     /// <returns>The actions to execute, in order.</returns>
@@ -127,10 +131,10 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
             do
             {
                 int length = Math.Min(rest.Length, options.MaxLogBytesPerMessage - 1);
-                bool isLast = length == rest.Length;
-                byte[] data = new byte[isLast ? length + 1 : length];
+                bool hasLineBreak = length == rest.Length && !line.IsPartial;
+                byte[] data = new byte[hasLineBreak ? length + 1 : length];
                 rest.Span[..length].CopyTo(data);
-                if (isLast)
+                if (hasLineBreak)
                 {
                     data[length] = (byte)'\n';
                 }
@@ -156,10 +160,15 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     /// <summary>Processes the end of a reader: the output of the task ended, or reading failed.</summary>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId)
+    internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId, string? error = null)
     {
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription) && subscription.ActiveReaders.Remove(taskId))
         {
+            if (error is not null)
+            {
+                AddNotice(subscription, $"the output of task {taskId} is incomplete: {error}");
+            }
+
             SendNext(subscription);
         }
 
@@ -227,6 +236,17 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
             _outputs.Add(new LogsOutput.Read(subscription.Id, taskId, subscription.Options));
         }
     }
+
+    // Like the manager's notices, this one has no task, so readers can tell it from output.
+    private void AddNotice(Subscription subscription, string text) =>
+        subscription.Lines.Enqueue(
+            new LogMessage
+            {
+                Context = new LogContext { NodeId = options.NodeId },
+                Stream = LogStream.Stderr,
+                Data = ByteString.CopyFromUtf8(text + "\n"),
+            }
+        );
 
     private void SendNext(Subscription subscription)
     {

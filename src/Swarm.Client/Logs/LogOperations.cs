@@ -32,8 +32,8 @@ public class LogOperations
     /// </param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>
-    /// The log lines, each with its line break. A very long line has several messages. Only the last of them has a line break. The lines of
-    /// one task are in order. The lines of several tasks are mixed in the order of their arrival.
+    /// One message per line, or several for a very long line. Concatenating the messages of a task's stream gives exactly what it wrote,
+    /// except that a notice replaces any dropped output. Lines from different tasks are interleaved in order of arrival.
     /// </returns>
     /// <exception cref="SwarmException">The subscription was rejected, or no leader was reachable for too long.</exception>
     public virtual async IAsyncEnumerable<LogMessage> ReadAsync(

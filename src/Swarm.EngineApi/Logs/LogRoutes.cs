@@ -3,6 +3,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
@@ -45,6 +46,19 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         await SendAsync(request, query, new LogSelector { TaskIds = { task.Id } }, task.Spec?.Container?.Tty == true);
     }
 
+    // Each message gets a prefix, which must not land in the middle of the previous line.
+    private static LogMessage WithLineBreak(LogMessage line)
+    {
+        if (line.Data.Span.EndsWith("\n"u8))
+        {
+            return line;
+        }
+
+        LogMessage copy = line.Clone();
+        copy.Data = ByteString.CopyFrom(line.Data.Append((byte)'\n').ToArray());
+        return copy;
+    }
+
     // If the client stops reading, this method stops, too. The manager then keeps a limited number of lines, and reports how many it
     // dropped.
     private async Task SendAsync(EngineRequest request, LogQuery query, LogSelector selector, bool isTerminal)
@@ -70,7 +84,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
                     LogContext context = contexts.Complete(line.Context);
                     if (context.TaskId.Length > 0 || !query.HasDetails)
                     {
-                        writer.Write(line, context);
+                        writer.Write(query.HasDetails || query.HasTimestamps ? WithLineBreak(line) : line, context);
                     }
                 }
 

@@ -136,7 +136,7 @@ internal sealed partial class LogBrokerMachine
             return false;
         }
 
-        if (message.Messages.LastOrDefault()?.Timestamp is { } last)
+        if (message.Messages.LastOrDefault(static line => line.Timestamp is not null)?.Timestamp is { } last)
         {
             node.LastLine = last;
         }

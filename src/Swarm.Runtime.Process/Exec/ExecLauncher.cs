@@ -31,7 +31,7 @@ internal static class ExecLauncher
         TaskNamespace? network
     )
     {
-        ProcessPlan plan = ProcessPlanner.Plan(CreateTask(task, start), services.Options, record.FindServiceUser(directory));
+        ProcessPlan plan = ProcessPlanner.Plan(CreateTask(task, start), services.Options, record.FindServiceUser(directory), directory.Work);
         plan = plan with { Environment = [.. variables, .. plan.Environment] };
         using SafeFileHandle? work =
             plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
@@ -54,7 +54,8 @@ internal static class ExecLauncher
             descriptors,
             plan.User,
             network,
-            files.TerminalPath
+            files.TerminalPath,
+            record.Cgroup
         );
         try
         {
@@ -82,7 +83,7 @@ internal static class ExecLauncher
     }
 
     // The planner then applies the same rules and defaults as for the command of the task.
-    private static ClusterTask CreateTask(ClusterTask task, ExecStart start)
+    public static ClusterTask CreateTask(ClusterTask task, ExecStart start)
     {
         ProcessSpec spec = ProcessPlanner.ReadSpec(task).Clone();
         spec.Command = start.Command.FirstOrDefault() ?? "";

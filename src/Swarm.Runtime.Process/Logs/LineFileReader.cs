@@ -7,8 +7,29 @@ using Swarm.Api;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>One line of a <see cref="LineLog"/> file.</summary>
-internal readonly record struct LineFileEntry(DateTimeOffset Time, char Kind, long Offset, ReadOnlyMemory<byte> Data);
+/// <summary>One entry in a <see cref="LineLog"/> file.</summary>
+internal readonly record struct LineFileEntry(DateTimeOffset Time, char Kind, long Offset, ReadOnlyMemory<byte> Data)
+{
+    public LogStream Stream => Kind is 'e' or 'E' ? LogStream.Stderr : LogStream.Stdout;
+
+    public static bool IsBlock(char kind) => kind is 'O' or 'E';
+
+    public IEnumerable<TaskLogLine> Lines()
+    {
+        if (Kind == 'h')
+        {
+            yield break;
+        }
+
+        ReadOnlyMemory<byte> rest = Data;
+        do
+        {
+            int end = rest.Span.IndexOf((byte)'\n');
+            yield return new TaskLogLine(Time, Stream, end < 0 ? rest : rest[..end]) { IsPartial = end < 0 && IsBlock(Kind) };
+            rest = end < 0 ? ReadOnlyMemory<byte>.Empty : rest[(end + 1)..];
+        } while (!rest.IsEmpty);
+    }
+}
 
 /// <summary>
 /// Reads a <see cref="LineLog"/> file while it is written. Returns only complete lines. Can be called again to read new lines.
@@ -22,10 +43,7 @@ internal sealed class LineFileReader(string path) : IDisposable
     /// <summary>The end of the last complete line that was read, as a file offset.</summary>
     public long Position { get; private set; }
 
-    public IEnumerable<TaskLogLine> ReadToEnd() =>
-        ReadEntries()
-            .Where(static entry => entry.Kind != 'h')
-            .Select(static entry => new TaskLogLine(entry.Time, entry.Kind == 'e' ? LogStream.Stderr : LogStream.Stdout, entry.Data));
+    public IEnumerable<TaskLogLine> ReadToEnd() => ReadEntries().SelectMany(static entry => entry.Lines());
 
     public IEnumerable<LineFileEntry> ReadEntries()
     {
@@ -44,8 +62,20 @@ internal sealed class LineFileReader(string path) : IDisposable
             int start = 0;
             for (int end; (end = Array.IndexOf(chunk, (byte)'\n', start, length - start)) >= 0; start = end + 1)
             {
+                LineFileEntry? parsed = Parse(chunk.AsMemory(start, end - start));
+                if (parsed is { } header && LineFileEntry.IsBlock(header.Kind) && Utf8Parser.TryParse(header.Data.Span, out uint bytes, out _))
+                {
+                    if (bytes >= length - end - 1)
+                    {
+                        break;
+                    }
+
+                    parsed = header with { Data = chunk.AsMemory(end + 1, (int)bytes) };
+                    end += (int)bytes + 1;
+                }
+
                 Position += end + 1 - start;
-                if (Parse(chunk.AsMemory(start, end - start)) is { } entry)
+                if (parsed is { } entry)
                 {
                     yield return entry;
                 }

@@ -12,7 +12,7 @@ namespace Swarm.Runtime.Process;
 internal sealed class LineFileWriter(string path) : IDisposable
 {
     private const int BatchBytes = 64 * 1024;
-    private const int MaxHeadBytes = 64;
+    private const int MaxHeadBytes = 80;
 
     private SafeFileHandle? _file;
     private byte[] _batch = [];
@@ -25,7 +25,7 @@ internal sealed class LineFileWriter(string path) : IDisposable
     /// <summary>True if enough lines are pending for a write.</summary>
     public bool IsFull => _count >= BatchBytes;
 
-    /// <summary>Adds a line. It contains the time, one letter for the kind, the offset and the text.</summary>
+    /// <summary>Adds an entry.</summary>
     public void Add(DateTimeOffset time, char kind, long offset, ReadOnlySpan<byte> data)
     {
         Reserve(MaxHeadBytes + data.Length);
@@ -37,6 +37,13 @@ internal sealed class LineFileWriter(string path) : IDisposable
         _ = Utf8Formatter.TryFormat(offset, room[length..], out int digits);
         length += digits;
         room[length++] = (byte)' ';
+        if (LineFileEntry.IsBlock(kind))
+        {
+            _ = Utf8Formatter.TryFormat(data.Length, room[length..], out digits);
+            length += digits;
+            room[length++] = (byte)'\n';
+        }
+
         data.CopyTo(room[length..]);
         length += data.Length;
         room[length++] = (byte)'\n';

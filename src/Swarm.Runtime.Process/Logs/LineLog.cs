@@ -9,35 +9,36 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Stores the output of a task as lines with time and stream. Uses two files of limited size: "lines" for new lines and "lines.1" for older
-/// lines. Each line also contains the offset that was reached in the raw output. So after a crash or a full disk, no line is lost or stored
-/// twice. Thread-safe.
+/// Stores a task's output with its time and stream. New entries go to the file "lines", which rotates to "lines.1", "lines.2" and so on.
+/// Each entry records its end offset in the raw output, so a crash or a full disk neither loses nor duplicates output. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Format of a line: time, one letter for the stream ("o" or "e"), offset, text. Each file starts with a line "h" that contains both
-/// offsets.
+/// An entry is "TIME KIND OFFSET TEXT". For the kinds "o" and "e", the text is one line. For "O" and "E", it is the length of a block of
+/// verbatim output that follows. After a rotation, an "h" entry repeats both offsets.
 /// </remarks>
 internal sealed class LineLog : IDisposable
 {
     private const int MaxErrorBytes = 200;
+    private const int Segments = 8;
 
     private readonly Lock _lock = new();
     private readonly string _current;
-    private readonly string _older;
-    private readonly long _maxFileBytes;
+    private readonly Queue<long> _olderLengths = new();
+    private readonly long _maxBytes;
     private readonly List<TaskCompletionSource> _waiters = [];
     private readonly LineFileWriter _writer;
     private readonly byte[] _lastError = new byte[MaxErrorBytes];
     private int _lastErrorLength;
     private (long Stdout, long Stderr) _written;
-    private long _generation;
+    private long _olderBytes;
+    private long _generation = 1;
+    private TaskLogLine? _finalNotice;
     private bool _complete;
 
     public LineLog(string directory, long maxBytes)
     {
         _current = Path.Combine(directory, "lines");
-        _older = Path.Combine(directory, "lines.1");
-        _maxFileBytes = maxBytes / 2;
+        _maxBytes = maxBytes;
         Recover();
         _written = (StdoutOffset, StderrOffset);
         _writer = new LineFileWriter(_current);
@@ -63,9 +64,11 @@ internal sealed class LineLog : IDisposable
         }
     }
 
-    /// <summary>Adds a line. Readers see it after <see cref="Flush"/>.</summary>
+    private long OldestGeneration => _generation - _olderLengths.Count;
+
+    /// <summary>Adds a line without its line break, or a block of verbatim output. Readers see it after <see cref="Flush"/>.</summary>
     /// <exception cref="IOException">The write failed. Both offsets return to their values at the last successful write.</exception>
-    public void Append(DateTimeOffset time, LogStream stream, long offset, ReadOnlySpan<byte> data)
+    public void Append(DateTimeOffset time, LogStream stream, long offset, ReadOnlySpan<byte> data, bool isBlock = false)
     {
         lock (_lock)
         {
@@ -75,8 +78,15 @@ internal sealed class LineLog : IDisposable
                 KeepError(data);
             }
 
-            _writer.Add(time, stream == LogStream.Stderr ? 'e' : 'o', offset, data);
-            if (_writer.Length >= _maxFileBytes)
+            char kind = stream == LogStream.Stderr ? 'e' : 'o';
+            _writer.Add(time, isBlock ? char.ToUpperInvariant(kind) : kind, offset, data);
+            while (_olderLengths.Count > 1 && _olderBytes + _writer.Length > _maxBytes)
+            {
+                File.Delete(PathOf(OldestGeneration));
+                _olderBytes -= _olderLengths.Dequeue();
+            }
+
+            if (_writer.Length >= _maxBytes / Segments)
             {
                 Rotate(time);
             }
@@ -109,6 +119,15 @@ internal sealed class LineLog : IDisposable
         _waiters.WakeAll(_lock);
     }
 
+    /// <summary>Tells readers that the end of the output is missing. The notice stays in memory, because the disk may be full.</summary>
+    public void MarkIncomplete(DateTimeOffset time, string reason)
+    {
+        lock (_lock)
+        {
+            _finalNotice = new TaskLogLine(time, LogStream.Stderr, Encoding.UTF8.GetBytes($"[later output was dropped: {reason}]"));
+        }
+    }
+
     /// <summary>Marks the end of the output. Readers that follow the log end, and the file is closed.</summary>
     public void Complete()
     {
@@ -138,53 +157,55 @@ internal sealed class LineLog : IDisposable
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        (LineFileReader? older, LineFileReader? reader, long generation) = OpenBoth();
-        try
+        using var cursor = new Cursor(this, options);
+        for (bool isFirst = true; ; isFirst = false)
         {
-            foreach (TaskLogLine line in Select(options, (older?.ReadToEnd() ?? []).Concat(reader?.ReadToEnd() ?? [])))
+            var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            bool isLast;
+            IEnumerable<TaskLogLine> lines;
+            lock (_lock)
+            {
+                if (isFirst)
+                {
+                    Write();
+                }
+
+                isLast = _complete || !options.Follow;
+                lines = cursor.ReadThrough(_generation);
+                if (!isLast)
+                {
+                    _waiters.RemoveAll(static waiter => waiter.Task.IsCompleted);
+                    _waiters.Add(changed);
+                }
+                else if (_finalNotice is { } notice)
+                {
+                    lines = lines.Append(ToSelectedStream(options, notice));
+                }
+            }
+
+            lines = lines.Where(line => LogSelection.Matches(options, line));
+            foreach (TaskLogLine line in isFirst ? Select(options, lines) : lines)
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 yield return line;
             }
 
-            while (options.Follow)
+            if (isLast)
             {
-                var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                (bool complete, long latest) = Register(changed);
-                foreach (TaskLogLine line in (reader?.ReadToEnd() ?? []).Where(line => LogSelection.Matches(options, line)))
-                {
-                    yield return line;
-                }
-
-                if (latest > generation || reader is null)
-                {
-                    reader?.Dispose();
-                    (reader, generation) = OpenAfter(generation);
-                    if (reader is not null)
-                    {
-                        continue;
-                    }
-                }
-
-                if (complete)
-                {
-                    yield break;
-                }
-
-                await using CancellationTokenRegistration cancelled = changed.CancelWith(cancellationToken);
-                await changed.Task;
+                yield break;
             }
-        }
-        finally
-        {
-            older?.Dispose();
-            reader?.Dispose();
+
+            await using CancellationTokenRegistration canceled = changed.CancelWith(cancellationToken);
+            await changed.Task;
         }
     }
 
+    private static TaskLogLine ToSelectedStream(LogSubscriptionOptions options, TaskLogLine notice) =>
+        options.Streams.Count == 1 ? notice with { Stream = options.Streams[0] } : notice;
+
     private static IEnumerable<TaskLogLine> Select(LogSubscriptionOptions options, IEnumerable<TaskLogLine> lines)
     {
-        lines = lines.Where(line => LogSelection.Matches(options, line)).Skip(LogSelection.Skip(options));
+        lines = lines.Skip(LogSelection.Skip(options));
         return LogSelection.Tail(options) is { } tail ? Last(lines, tail) : lines;
     }
 
@@ -194,6 +215,8 @@ internal sealed class LineLog : IDisposable
 
     private void KeepError(ReadOnlySpan<byte> line)
     {
+        line = line.TrimEnd((byte)'\n');
+        line = line[(line.LastIndexOf((byte)'\n') + 1)..];
         if (line.Length > 0)
         {
             _lastErrorLength = Math.Min(line.Length, MaxErrorBytes);
@@ -233,8 +256,11 @@ internal sealed class LineLog : IDisposable
     private void Rotate(DateTimeOffset time)
     {
         Write();
+        long length = _writer.Length;
         _writer.Dispose();
-        File.Move(_current, _older, overwrite: true);
+        File.Move(_current, PathOf(_generation), overwrite: true);
+        _olderLengths.Enqueue(length);
+        _olderBytes += length;
         _generation++;
         AddOffsets(time);
     }
@@ -242,7 +268,28 @@ internal sealed class LineLog : IDisposable
     // Reads the offsets of the raw output, and removes an incomplete last line after a crash.
     private void Recover()
     {
-        foreach (string path in new[] { _older, _current }.Where(File.Exists))
+        string directory = Path.GetDirectoryName(_current)!;
+        foreach (string older in Directory.Exists(directory) ? Directory.GetFiles(directory, "lines*") : [])
+        {
+            if (long.TryParse(Path.GetExtension(older).TrimStart('.'), NumberStyles.None, CultureInfo.InvariantCulture, out long number))
+            {
+                _generation = Math.Max(_generation, number + 1);
+            }
+        }
+
+        long oldest = _generation;
+        while (File.Exists(PathOf(oldest - 1)))
+        {
+            oldest--;
+        }
+
+        for (long generation = oldest; generation < _generation; generation++)
+        {
+            _olderLengths.Enqueue(new FileInfo(PathOf(generation)).Length);
+        }
+
+        _olderBytes = _olderLengths.Sum();
+        foreach (string path in new[] { PathOf(_generation - 1), _current }.Where(File.Exists))
         {
             using var reader = new LineFileReader(path);
             foreach (LineFileEntry entry in reader.ReadEntries())
@@ -253,7 +300,7 @@ internal sealed class LineLog : IDisposable
                         StdoutOffset = entry.Offset;
                         StderrOffset = long.Parse(Encoding.ASCII.GetString(entry.Data.Span), CultureInfo.InvariantCulture);
                         break;
-                    case 'e':
+                    case 'e' or 'E':
                         StderrOffset = entry.Offset;
                         KeepError(entry.Data.Span);
                         break;
@@ -271,33 +318,55 @@ internal sealed class LineLog : IDisposable
         }
     }
 
-    private (LineFileReader? Older, LineFileReader? Current, long Generation) OpenBoth()
+    private string PathOf(long generation) => string.Create(CultureInfo.InvariantCulture, $"{_current}.{generation}");
+
+    // One reader's position in the rotating files.
+    private sealed class Cursor(LineLog log, LogSubscriptionOptions options) : IDisposable
     {
-        lock (_lock)
+        private LineFileReader? _reader;
+        private long _generation = 1;
+        private bool _hasGap;
+
+        public IEnumerable<TaskLogLine> ReadThrough(long lastGeneration)
         {
-            Write();
-            return (TryOpen(_older), TryOpen(_current), _generation);
+            while (true)
+            {
+                _reader ??= Open();
+                foreach (TaskLogLine line in _reader?.ReadToEnd() ?? [])
+                {
+                    if (_hasGap)
+                    {
+                        _hasGap = false;
+                        yield return ToSelectedStream(options, new TaskLogLine(line.Timestamp, line.Stream, LogSelection.DroppedNotice));
+                    }
+
+                    yield return line;
+                }
+
+                if (_generation >= lastGeneration)
+                {
+                    yield break;
+                }
+
+                _reader?.Dispose();
+                _reader = null;
+                _generation++;
+            }
         }
-    }
 
-    private (LineFileReader? Reader, long Generation) OpenAfter(long generation)
-    {
-        lock (_lock)
+        public void Dispose() => _reader?.Dispose();
+
+        private LineFileReader? Open()
         {
-            // A reader that is more than one file behind has missed the lines of the files in between.
-            return generation + 1 < _generation ? (TryOpen(_older), _generation - 1) : (TryOpen(_current), _generation);
-        }
-    }
+            lock (log._lock)
+            {
+                _hasGap |= _generation < log.OldestGeneration;
+                _generation = Math.Max(_generation, log.OldestGeneration);
+                string path = _generation == log._generation ? log._current : log.PathOf(_generation);
 
-    private static LineFileReader? TryOpen(string path) => File.Exists(path) ? new LineFileReader(path) : null;
-
-    private (bool Complete, long Generation) Register(TaskCompletionSource changed)
-    {
-        lock (_lock)
-        {
-            _waiters.RemoveAll(static waiter => waiter.Task.IsCompleted);
-            _waiters.Add(changed);
-            return (_complete, _generation);
+                // The current file does not exist until its first write. An older one is missing only if the task was removed mid-read.
+                return path == log._current && !File.Exists(path) ? null : new LineFileReader(path);
+            }
         }
     }
 }

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -20,13 +21,15 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     // Limits the work per visit, so that a task with much output does not delay the other tasks.
     private const long BytesPerVisit = 4 * 1024 * 1024;
-    private const int LinesPerVisit = 20_000;
     private const long HoleBytes = 1024 * 1024;
     private const long BlockBytes = 4096;
 
     private readonly SafeFileHandle _file = LibC.Open(path, Linux.O_RDWR);
     private long _freed;
     private (long Length, long Offset) _exhausted = (-1, -1);
+
+    /// <summary>Gets whether the file is left intact, because it is bounded and may be replayed.</summary>
+    public bool IsRetained { get; init; }
 
     private long Offset => stream == LogStream.Stderr ? log.StderrOffset : log.StdoutOffset;
 
@@ -46,14 +49,16 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
         if (length < begin)
         {
-            log.ResetOffset(time.GetUtcNow(), stream);
+            AppendNotice(0, "[output may be missing because the task truncated this stream; redirect with >> instead of >]");
+            log.Flush();
+            _freed = 0;
             begin = 0;
         }
 
         long offset = SkipBacklog(begin, length);
         if (offset < length)
         {
-            byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(ChunkBytes, options.MaxLogLineBytes));
+            byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(ChunkBytes, options.MaxLogLineBytes + 1));
             try
             {
                 offset = CopyChunks(buffer, offset, length, last);
@@ -86,11 +91,10 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
     private long CopyChunks(byte[] buffer, long offset, long length, bool last)
     {
         long limit = last ? long.MaxValue : offset + BytesPerVisit;
-        int lines = last ? int.MaxValue : LinesPerVisit;
-        while (offset < length && offset < limit && lines > 0)
+        while (offset < length && offset < limit)
         {
             int read = RandomAccess.Read(_file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - offset)), offset);
-            int taken = CopyLines(buffer.AsSpan(0, read), offset, last && offset + read >= length, ref lines);
+            int taken = CopyLines(buffer.AsSpan(0, read), offset, last && offset + read >= length);
             if (taken == 0)
             {
                 // The line is incomplete. Wait for more output.
@@ -104,23 +108,29 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
         return offset;
     }
 
-    private int CopyLines(ReadOnlySpan<byte> text, long offset, bool isEnd, ref int lines)
+    private int CopyLines(ReadOnlySpan<byte> text, long offset, bool isEnd)
     {
         DateTimeOffset now = time.GetUtcNow();
         int start = 0;
-        while (start < text.Length && lines > 0)
+        while (start < text.Length)
         {
             ReadOnlySpan<byte> rest = text[start..];
-            int end = rest.IndexOf((byte)'\n');
-            if (end < 0 && rest.Length < options.MaxLogLineBytes && !isEnd)
+            int max = options.MaxLogLineBytes;
+
+            // Lines share a block, so that timestamps and offsets take up little of the log.
+            int length = rest[..Math.Min(rest.Length, max + 1)].LastIndexOf((byte)'\n') + 1;
+            if (length == 0)
             {
-                break;
+                if (rest.Length <= max && !isEnd)
+                {
+                    break;
+                }
+
+                length = rest.Length <= max ? rest.Length : LogSelection.FragmentLength(rest, max);
             }
 
-            int length = Math.Min(end < 0 ? rest.Length : end, options.MaxLogLineBytes);
-            start += length + (length == end ? 1 : 0);
-            log.Append(now, stream, offset + start, rest[..length]);
-            lines--;
+            start += length;
+            log.Append(now, stream, offset + start, rest[..length], isBlock: true);
         }
 
         return start;
@@ -129,7 +139,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
     private void ReleaseSpace(long offset, long length)
     {
         long upTo = offset / BlockBytes * BlockBytes;
-        if (upTo - _freed < HoleBytes)
+        if (IsRetained || upTo - _freed < HoleBytes)
         {
             return;
         }

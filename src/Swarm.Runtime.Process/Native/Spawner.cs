@@ -2,6 +2,7 @@
 #pragma warning disable RS0030 // This I/O adapter starts processes. It needs a separate thread, because it changes the credentials of the thread.
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
@@ -24,6 +25,13 @@ internal static unsafe class Spawner
     private const int StructureBytes = 1024;
     private const nint Unchanged = -1;
 
+    // Available since glibc 2.39.
+    private static readonly bool s_canSetCgroup = NativeLibrary.TryGetExport(
+        NativeLibrary.GetMainProgramHandle(),
+        nameof(LibC.posix_spawnattr_setcgroup_np),
+        out _
+    );
+
     /// <summary>Starts a program.</summary>
     /// <param name="arguments">The path of the program and its arguments.</param>
     /// <param name="environment">The environment variables in the form NAME=VALUE.</param>
@@ -33,6 +41,7 @@ internal static unsafe class Spawner
     /// <param name="user">The user that runs the program. Null uses the current user.</param>
     /// <param name="network">The network of the program. Null uses the network of this process.</param>
     /// <param name="terminal">The path of the terminal that the program opens as descriptors 0, 1 and 2. Null for none.</param>
+    /// <param name="cgroup">The cgroup to start in, if the system supports that. The caller must check whether it did.</param>
     /// <returns>The process id.</returns>
     /// <exception cref="IOException">The program could not be started. The message contains the reason.</exception>
     public static int Start(
@@ -41,12 +50,13 @@ internal static unsafe class Spawner
         IReadOnlyList<(int From, int To)> descriptors,
         UserAccount? user,
         TaskNamespace? network = null,
-        string? terminal = null
+        string? terminal = null,
+        string? cgroup = null
     )
     {
         if (user is null && network is null)
         {
-            return Spawn(arguments, environment, descriptors, terminal, asOther: false);
+            return Spawn(arguments, environment, descriptors, terminal, cgroup, asOther: false);
         }
 
         int pid = 0;
@@ -65,7 +75,7 @@ internal static unsafe class Spawner
                     SetThreadCredentials(user);
                 }
 
-                pid = Spawn(arguments, environment, descriptors, terminal, asOther: user is not null);
+                pid = Spawn(arguments, environment, descriptors, terminal, cgroup, asOther: user is not null);
             }
             catch (Exception e)
             {
@@ -111,6 +121,7 @@ internal static unsafe class Spawner
         IReadOnlyList<string> environment,
         IReadOnlyList<(int From, int To)> descriptors,
         string? terminal,
+        string? cgroup,
         bool asOther
     )
     {
@@ -142,6 +153,17 @@ internal static unsafe class Spawner
                 | LibC.POSIX_SPAWN_SETSIGDEF
                 | LibC.POSIX_SPAWN_SETSIGMASK
                 | (asOther ? LibC.POSIX_SPAWN_RESETIDS : 0);
+            using SafeFileHandle? target = cgroup is not null && s_canSetCgroup ? LibC.Open(cgroup, Linux.O_RDONLY) : null;
+            if (
+                target is not null
+                && LibC.posix_spawnattr_setcgroup_np(attributes, (int)target.DangerousGetHandle()) == 0
+                && LibC.posix_spawnattr_setflags(attributes, (short)(flags + LibC.POSIX_SPAWN_SETCGROUP)) == 0
+                && LibC.posix_spawn(out int member, argv.Pointer[0], actions, attributes, argv.Pointer, envp.Pointer) == 0
+            )
+            {
+                return member;
+            }
+
             Check(LibC.posix_spawnattr_setflags(attributes, (short)flags), "prepare");
             Check(LibC.posix_spawn(out int pid, argv.Pointer[0], actions, attributes, argv.Pointer, envp.Pointer), "start");
             return pid;

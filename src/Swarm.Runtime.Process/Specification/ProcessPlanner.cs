@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 
@@ -58,9 +59,12 @@ internal static partial class ProcessPlanner
         && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
 
     /// <summary>Creates the plan.</summary>
+    /// <param name="task">The task, with its templates expanded.</param>
+    /// <param name="options">The executor's options.</param>
     /// <param name="own">The user of its service. Null if the task has no such user.</param>
+    /// <param name="work">The task's own directory. Null until the task is prepared.</param>
     /// <exception cref="TaskControllerException">The task cannot run on this node. The message contains the reason.</exception>
-    public static ProcessPlan Plan(ClusterTask task, ProcessExecutorOptions options, UserAccount? own)
+    public static ProcessPlan Plan(ClusterTask task, ProcessExecutorOptions options, UserAccount? own, string? work = null)
     {
         ProcessSpec spec = ReadSpec(task);
         foreach (string text in spec.Args.Concat(spec.Env).Append(spec.Command).Append(spec.Dir))
@@ -79,7 +83,10 @@ internal static partial class ProcessPlanner
         UserAccount? user = own is not null && spec.User.Length == 0 ? own : ResolveUser(spec.User, options);
         string? directory = ResolveDirectory(spec.Dir);
         CheckAccess(directory ?? "/", user);
-        string program = ResolveProgram(spec.Command, directory, options, user);
+
+        // The program may be an input file, which arrives between prepare and start.
+        bool isDeferred = work is null && spec.Command.Contains('/') && (TaskSettings.IsHeld(task) || TaskSettings.IsStandalone(task));
+        string program = isDeferred ? spec.Command : ResolveProgram(spec.Command, directory, work, options, user);
         Resources limits = task.Spec.Resources?.Limits ?? new Resources();
         Require(limits.MemoryBytes >= 0 && limits.NanoCpus >= 0, "limits of memory and cpu must not be negative");
         return new ProcessPlan(program, [.. spec.Args], [.. spec.Env], directory, user, signal, grace, limits.MemoryBytes, limits.NanoCpus);
@@ -138,9 +145,18 @@ internal static partial class ProcessPlanner
         return directory;
     }
 
-    private static string ResolveProgram(string command, string? directory, ProcessExecutorOptions options, UserAccount? user)
+    private static string ResolveProgram(string command, string? directory, string? work, ProcessExecutorOptions options, UserAccount? user)
     {
         Require(command.Length > 0, "the specification contains no command");
+        if (command.IndexOf('/') > 0 && directory is null && work is not null)
+        {
+            // The path stays relative, because the user may not be able to enter the directories above its own.
+            FileStatus file = FileStatus.Get(Path.Combine(work, command), followLink: true);
+            Require(file.Kind != FileKind.None, $"command not found: {command}");
+            Require(file.Kind == FileKind.Regular && (file.Mode & AnyExecute) != 0, $"command is not executable: {command}");
+            return command.StartsWith('-') ? "./" + command : command;
+        }
+
         if (command.Contains('/'))
         {
             Require(
@@ -215,22 +231,7 @@ internal static partial class ProcessPlanner
     {
         for (string? part = user.Uid == 0 ? null : path; part is not null; part = Path.GetDirectoryName(part))
         {
-            FileStatus status = FileStatus.Get(part, followLink: true);
-            UnixFileMode needed;
-            if (status.User == user.Uid)
-            {
-                needed = UnixFileMode.UserExecute;
-            }
-            else if (user.Groups.Contains(status.Group))
-            {
-                needed = UnixFileMode.GroupExecute;
-            }
-            else
-            {
-                needed = UnixFileMode.OtherExecute;
-            }
-
-            if ((status.Mode & needed) == 0)
+            if (!user.IsAllowed(FileStatus.Get(part, followLink: true), UnixFileMode.OtherExecute))
             {
                 return part;
             }

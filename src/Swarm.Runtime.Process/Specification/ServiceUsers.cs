@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 
@@ -71,7 +72,8 @@ internal sealed class ServiceUsers
             );
 
         // A task without a service has its own user.
-        string service = task.ServiceAnnotations?.Name is { Length: > 0 } name ? name : task.Id;
+        string service =
+            !TaskSettings.IsStandalone(task) && task.ServiceAnnotations?.Name is { Length: > 0 } name ? name : ServiceUser.NameOfTask(task.Id);
         lock (_lock)
         {
             ServiceUser? user = _tasks.Values.FirstOrDefault(other => other.Service == service);
@@ -171,7 +173,11 @@ internal sealed class ServiceUsers
 /// <summary>The user of a service.</summary>
 /// <param name="Id">The user id. The group has the same id.</param>
 /// <param name="Service">The name of the service.</param>
-internal sealed record ServiceUser(uint Id, string Service);
+internal sealed record ServiceUser(uint Id, string Service)
+{
+    /// <summary>Gets the name for a user that belongs to a single task. No service can have this name.</summary>
+    public static string NameOfTask(string taskId) => $"task {taskId}";
+}
 
 /// <summary>A range of user ids. The groups with the same ids belong to it, too.</summary>
 /// <param name="First">The first id.</param>

@@ -7,6 +7,7 @@ namespace Swarm.Runtime.Process;
 internal static class StopSignal
 {
     public const int Kill = 9;
+    public const int Continue = 18;
     public const int Terminate = 15;
 
     private const int MinRealTime = 34;

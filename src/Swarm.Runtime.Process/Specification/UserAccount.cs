@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Swarm.Unix;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -42,6 +43,14 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
         return known ?? throw new TaskControllerException($"unknown user: {user}. A uid without an account needs a group: use {user}:GID.");
     }
 
+    /// <summary>Checks whether a file's mode grants this user the permissions, which are given as the bits for others.</summary>
+    public bool IsAllowed(FileStatus file, UnixFileMode permissions)
+    {
+        int shift = Groups.Contains(file.Group) ? 3 : 0;
+        int needed = (int)permissions << (file.User == Uid ? 6 : shift);
+        return Uid == 0 || ((int)file.Mode & needed) == needed;
+    }
+
     public static bool Exists(uint id) => LookUp("", id) is not null;
 
     /// <summary>Creates the user of a service that has no account. Its home is the task's own directory.</summary>
@@ -61,7 +70,7 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
 
     private static unsafe UserAccount? LookUp(string name, uint? uid)
     {
-        byte[] buffer = new byte[BufferBytes];
+        byte[] buffer = GC.AllocateUninitializedArray<byte>(BufferBytes);
         fixed (byte* memory = buffer)
         {
             LibC.Passwd entry;

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <content>Starts more programs in the running task, and measures it.</content>
+/// <content>Starts more programs in the running task, reaches its files and ports, and measures it.</content>
 internal sealed partial class ProcessRun
 {
+    private readonly Lock _filesLock = new();
+
     /// <summary>Starts a program in the task. The task must be running.</summary>
     public async Task<ITaskExec> StartExecAsync(
         ClusterTask task,
@@ -16,9 +19,30 @@ internal sealed partial class ProcessRun
         CancellationToken cancellationToken
     )
     {
-        TaskRecord record = IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} does not run");
+        TaskRecord record = RequireRunning();
         TaskNamespace? network = await dependencies.Networks.CreateNamespaceAsync(task, cancellationToken);
         return ExecLauncher.Launch(task, start, VolumeVariables.Of(task, dependencies), record, _directory, _services, network);
+    }
+
+    public WorkingFiles GetFiles(ClusterTask task)
+    {
+        TaskRecord record = RequirePrepared();
+        ProcessSpec spec = ProcessPlanner.ReadSpec(task);
+        if (spec.Dir.Length > 0 && record.WorkingDirectory is null)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} has no recorded working directory. Replace the task");
+        }
+
+        UserAccount? user = record.FindServiceUser(_directory) ?? ProcessPlanner.ResolveUser(spec.User, _services.Options);
+        return new WorkingFiles(record.WorkingDirectory ?? _directory.Work, record.WorkingDirectoryInode, user, _filesLock);
+    }
+
+    public async Task<TaskConnection> ConnectAsync(ClusterTask task, ITaskNetworks networks, int port, CancellationToken cancellationToken)
+    {
+        TaskRecord record = IsRunning ? _record! : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} is not running");
+        TaskNamespace? network = await networks.CreateNamespaceAsync(task, cancellationToken);
+        var connector = new LoopbackConnector(record, _processes, network, port);
+        return await Task.Run(() => connector.ConnectAsync(cancellationToken), cancellationToken);
     }
 
     /// <summary>Measures all processes of the task. Returns null if it does not run.</summary>

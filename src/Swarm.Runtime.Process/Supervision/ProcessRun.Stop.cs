@@ -10,6 +10,7 @@ internal sealed partial class ProcessRun
     /// </summary>
     public async Task StopAsync(bool immediately, CancellationToken cancellationToken)
     {
+        await _launch.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         RestoreAgain();
         await KillWithoutRecordAsync(cancellationToken);
         if (State != RunState.Running)
@@ -25,6 +26,9 @@ internal sealed partial class ProcessRun
 
         TimeSpan limit = _services.Options.KillTimeout;
         await _processes.KillAsync(record, record.SupervisorPid, cancellationToken);
+
+        // The command may have stopped its whole process group, including the supervisor.
+        TaskProcesses.Signal(record, StopSignal.Continue);
         if (!await WaitEndAsync(limit, cancellationToken))
         {
             throw new TaskControllerException(

@@ -42,13 +42,22 @@ internal sealed partial class ProcessRun
             return;
         }
 
+        RestoreCommands();
+        if (_record is { MaxOutputBytes: not null })
+        {
+            _capture = new CapturedProgram(_directory, _record, _services);
+            _capture.Resume(hasSupervisor: found.Supervisor is not null);
+        }
+
+        _launched.TrySetResult();
         try
         {
-            _output = new TaskOutput(TaskId, _directory, _log, _ports, _services);
+            _output = new TaskOutput(TaskId, _directory, _log, _ports, _services, isRetained: _capture is not null);
         }
         catch (IOException e)
         {
             ProcessLog.OutputLost(_services.Logger, TaskId, e.Message);
+            _log.MarkIncomplete(_services.Time.GetUtcNow(), e.Message);
         }
 
         if (found.Supervisor is not null)
@@ -67,10 +76,13 @@ internal sealed partial class ProcessRun
         lock (_lock)
         {
             _record = record;
-            _output = new TaskOutput(TaskId, _directory, _log!, _ports, _services);
+            _capture = record.MaxOutputBytes is null ? null : new CapturedProgram(_directory, record, _services);
+            _capture?.Start();
+            _output = new TaskOutput(TaskId, _directory, _log!, _ports, _services, isRetained: _capture is not null);
             _state = RunState.Running;
         }
 
+        _launched.TrySetResult();
         _services.Watcher.Add(supervisor, this);
     }
 
@@ -106,10 +118,20 @@ internal sealed partial class ProcessRun
             }
 
             FinishOutput();
+            _isOutOfMemory =
+                _exitCode is SupervisorReport.KilledExitCode or TaskExitException.UnknownExitCode
+                && record.Cgroup is { } cgroup
+                && new TaskCgroup(cgroup).HasOutOfMemoryKill();
+            _exitCode = _isOutOfMemory ? SupervisorReport.KilledExitCode : _exitCode;
             _state = RunState.Ended;
         }
 
-        _ = TaskProcesses.TryRemoveCgroup(record);
+        // The cgroup is the only evidence of an out-of-memory kill, and the next agent may need it.
+        if (!_isOutOfMemory)
+        {
+            _ = TaskProcesses.TryRemoveCgroup(record);
+        }
+
         DeleteDependencies(record);
         _ended.TrySetResult();
         StatusChanged?.Invoke(this, EventArgs.Empty);
@@ -138,6 +160,12 @@ internal sealed partial class ProcessRun
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             ProcessLog.ExitCodeNotRead(_services.Logger, TaskId, e.Message);
+        }
+
+        _capture?.Finish();
+        if (_capture is { IsIncomplete: true })
+        {
+            _log?.MarkIncomplete(_services.Time.GetUtcNow(), "it exceeded the run's output limit, or could not be saved");
         }
 
         _output?.Poll(last: true);

@@ -29,6 +29,8 @@ internal sealed partial class ProcessRun : IDisposable
     private LineLog? _log;
     private TaskOutput? _output;
     private int _exitCode;
+    private bool _isOutOfMemory;
+    private Task _launch = Task.CompletedTask;
 
     // The reason why the disk could not read the state of the task. Its processes may run.
     private Exception? _restoreError;
@@ -168,10 +170,12 @@ internal sealed partial class ProcessRun : IDisposable
 
         try
         {
-            ProcessPlan plan = ProcessPlanner.Plan(task, _services.Options, record.FindServiceUser(_directory));
-            plan = plan with { Environment = [.. VolumeVariables.Of(task, dependencies), .. plan.Environment] };
+            ProcessPlan plan = Plan(task, dependencies, record);
             _preparation.RestoreDependencies(task, dependencies, record, plan);
-            SupervisorLauncher.Launch(task, plan, record, _directory, _services.Options, network, OnSupervisorStarted);
+            _launch = SupervisorLauncher.RunAsync(() =>
+                SupervisorLauncher.Launch(task, plan, record, _directory, _services.Options, network, OnSupervisorStarted)
+            );
+            await _launch;
         }
         finally
         {
@@ -179,6 +183,13 @@ internal sealed partial class ProcessRun : IDisposable
             {
                 _state = _state == RunState.Starting ? RunState.Prepared : _state;
             }
+        }
+
+        if (_capture is not null)
+        {
+            // Not cancelable: a kill that came before the program exists would miss it.
+            await _capture.Started;
+            return;
         }
 
         long begin = _services.Time.GetTimestamp();
@@ -190,6 +201,12 @@ internal sealed partial class ProcessRun : IDisposable
         {
             await Task.Delay(ReportDelay, _services.Time, cancellationToken);
         }
+    }
+
+    private ProcessPlan Plan(ClusterTask task, ITaskDependencies dependencies, TaskRecord record)
+    {
+        ProcessPlan plan = ProcessPlanner.Plan(task, _services.Options, record.FindServiceUser(_directory), _directory.Work);
+        return plan with { Environment = [.. VolumeVariables.Of(task, dependencies), .. plan.Environment] };
     }
 
     /// <summary>Waits until no process of the task runs. Returns false if the limit is reached first.</summary>
@@ -233,7 +250,7 @@ internal sealed partial class ProcessRun : IDisposable
     {
         const int signalBase = 128;
         int code = _exitCode;
-        if (code == 0 && _record?.BootId is { } boot && boot != ProcessTable.BootId)
+        if (code == 0 && _record?.IsFromEarlierBoot() == true)
         {
             throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
         }
@@ -241,6 +258,11 @@ internal sealed partial class ProcessRun : IDisposable
         if (code == 0)
         {
             return;
+        }
+
+        if (_isOutOfMemory)
+        {
+            throw new TaskExitException(code, $"task: non-zero exit ({code}): out of memory") { IsOutOfMemory = true };
         }
 
         string error = _log?.LastError is { Length: > 0 } text ? $": {text}" : "";
@@ -268,6 +290,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
 
         _prepared.TrySetResult();
+        _launched.TrySetResult();
         _services.Dependencies.Delete(record?.DependencyDirectory ?? _services.Dependencies.DirectoryOf(_directory));
         _directory.Delete();
         _services.Users.Release(TaskId);
@@ -283,17 +306,28 @@ internal sealed partial class ProcessRun : IDisposable
         _disposing.Cancel();
         lock (_lock)
         {
+            _capture?.Detach();
+            _commands.ForEach(static command => command.Capture.Detach());
             _output?.Dispose();
             _output = null;
             _log?.Complete();
         }
 
         _prepared.TrySetResult();
+        _launched.TrySetResult();
         if (_ended.TrySetException(new TaskControllerException(TaskControllerErrorKind.Closed, "the executor was disposed")))
         {
             // Marks the exception as observed, because nobody may await this task.
             _ = _ended.Task.Exception;
         }
+    }
+
+    private TaskRecord RequireRunning() => IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} does not run");
+
+    private TaskRecord RequirePrepared()
+    {
+        RequireState();
+        return State is RunState.New or RunState.Removed ? throw new TaskControllerException($"task {TaskId} is not prepared") : _record!;
     }
 
     private void RequireState()

@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+
 namespace Swarm.Runtime.Process;
 
 /// <summary>All processes at one point in time.</summary>
-/// <param name="All">The processes, ordered by id.</param>
-/// <param name="ByTask">The running processes, grouped by the directory of their task. Processes without a known task are missing.</param>
-internal sealed record ProcessScan(IReadOnlyList<ProcessEntry> All, ILookup<string, int> ByTask)
+internal sealed class ProcessScan
 {
-    public static ProcessScan Create()
-    {
-        List<ProcessEntry> all = ProcessTable.ReadAll();
-        return new ProcessScan(
-            all,
-            all.Where(static entry => !entry.IsDead)
-                .Select(static entry => (entry.Pid, Marker: MarkerOf(entry.Pid)))
-                .Where(static entry => entry.Marker is not null)
-                .ToLookup(static entry => entry.Marker!, static entry => entry.Pid)
-        );
-    }
+    private readonly ConcurrentDictionary<int, string?> _markers = new();
+
+    /// <summary>Gets the processes, ordered by id.</summary>
+    public IReadOnlyList<ProcessEntry> All { get; } = ProcessTable.ReadAll();
+
+    /// <summary>Gets the running processes that belong to a task, grouped by its directory.</summary>
+    public ILookup<string, int> ByTask =>
+        All.Where(entry => TaskOf(entry) is not null).ToLookup(entry => TaskOf(entry)!, static entry => entry.Pid);
+
+    public static ProcessScan Create() => new();
+
+    /// <summary>Gets the directory of a process's task, if any. This is the expensive part of a scan, so it is read on demand.</summary>
+    public string? TaskOf(ProcessEntry entry) => entry.IsDead ? null : _markers.GetOrAdd(entry.Pid, MarkerOf);
 
     // A process may clear its environment. Then the files of its output identify its task.
     private static string? MarkerOf(int pid) =>

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Unix;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -68,35 +69,10 @@ internal static class ProcessTable
     }
 
     /// <summary>Reads all processes, ordered by id.</summary>
-    public static List<ProcessEntry> ReadAll()
-    {
-        var all = new List<ProcessEntry>();
-        foreach (string path in Directory.EnumerateDirectories("/proc"))
-        {
-            if (
-                int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid)
-                && Read(pid) is { } entry
-            )
-            {
-                all.Add(entry);
-            }
-        }
-
-        all.Sort(static (a, b) => a.Pid.CompareTo(b.Pid));
-        return all;
-    }
+    public static List<ProcessEntry> ReadAll() => [.. ListIds().Order().Select(Read).OfType<ProcessEntry>()];
 
     /// <summary>Whether a process runs as this user.</summary>
-    public static bool HasProcessOf(uint user)
-    {
-        string line = string.Create(CultureInfo.InvariantCulture, $"\nUid:\t{user}\t");
-        return ReadAll()
-            .Any(entry =>
-                !entry.IsDead
-                && TryRead($"/proc/{entry.Pid.ToString(CultureInfo.InvariantCulture)}/status") is { } status
-                && Encoding.Latin1.GetString(status).Contains(line, StringComparison.Ordinal)
-            );
-    }
+    public static bool HasProcessOf(uint user) => ListIds().Any(pid => OwnerOf(pid) == user && Read(pid) is { IsDead: false });
 
     /// <summary>
     /// Reads an environment variable from the start of a process. Returns null if the variable is missing or access is denied.
@@ -149,6 +125,30 @@ internal static class ProcessTable
         return pidFd is not null
             && Read(process.Pid)?.StartTime == process.StartTime
             && LibC.syscall(Linux.SYS_pidfd_send_signal, pidFd, signal, 0, 0) == 0;
+    }
+
+    private static IEnumerable<int> ListIds()
+    {
+        foreach (string path in Directory.EnumerateDirectories("/proc"))
+        {
+            if (int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid))
+            {
+                yield return pid;
+            }
+        }
+    }
+
+    // The directory belongs to the effective user, which is much cheaper to get than the status file.
+    private static uint? OwnerOf(int pid)
+    {
+        try
+        {
+            return FileStatus.Get(string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}")).User;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
     }
 
     private static byte[]? TryRead(string path)

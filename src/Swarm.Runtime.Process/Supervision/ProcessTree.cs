@@ -38,7 +38,12 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
     /// <param name="supervisor">The process id of the supervisor. 0 if another process may have reused this id.</param>
     public List<ProcessEntry> Find(ProcessScan scan, int supervisor)
     {
-        var members = new HashSet<int>(scan.ByTask[marker]);
+        // No process of a task is older than its supervisor.
+        ulong since = scan.All.FirstOrDefault(entry => entry.Pid == supervisor).StartTime;
+        HashSet<int> members =
+        [
+            .. scan.All.Where(entry => entry.StartTime >= since && scan.TaskOf(entry) == marker).Select(static entry => entry.Pid),
+        ];
         members.UnionWith(scan.All.Where(entry => supervisor != 0 && entry.Session == supervisor).Select(static entry => entry.Pid));
         AddDescendants(scan.All, members);
         members.Remove(supervisor);
@@ -95,7 +100,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
 
         // The members are read again after the processes. So a reused process id is not counted as a member.
         ProcessEntry[] entries = [.. members.Select(ProcessTable.Read).OfType<ProcessEntry>()];
-        HashSet<int> still = [.. cgroup.Members() ?? []];
+        HashSet<int> still = entries.Length == 0 ? [] : [.. cgroup.Members() ?? []];
         return [.. entries.Where(entry => entry.Pid > 1 && entry.Pid != supervisor && !entry.IsDead && still.Contains(entry.Pid))];
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
@@ -7,13 +8,13 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Watches the supervisors of all tasks with one thread, and reads new output and port files of the tasks. Uses process descriptors (pidfd,
+/// Watches the supervisors and pipes of all tasks on one thread, and polls their log and port files. Uses process descriptors (pidfd,
 /// Linux 5.3), because process ids can be reused.
 /// </summary>
 internal sealed unsafe class ProcessWatcher : IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly List<(SafeFileHandle PidFd, ProcessRun Run)> _watched = [];
+    private readonly List<Watch> _watched = [];
     private readonly int _pollMilliseconds;
     private readonly ILogger _logger;
     private readonly SafeFileHandle _wakeRead;
@@ -55,18 +56,36 @@ internal sealed unsafe class ProcessWatcher : IDisposable
             : throw LibC.Failure("cannot create a pipe");
     }
 
-    public void Add(SafeFileHandle pidFd, ProcessRun run)
+    public void Add(SafeFileHandle pidFd, ProcessRun run) => AddProcess(pidFd, run.TaskId, run.OnSupervisorEnded, run.Poll);
+
+    /// <summary>Takes ownership of a process descriptor, and reports when the process exits.</summary>
+    public void AddProcess(SafeFileHandle pidFd, string taskId, Action onExit, Action? onInterval = null)
+    {
+        Add(new Watch(pidFd, taskId, OnReadable, onInterval));
+
+        bool OnReadable()
+        {
+            onExit();
+            return false;
+        }
+    }
+
+    /// <summary>Takes ownership of a pipe, and calls <paramref name="onReadable"/> for each event until it returns false.</summary>
+    public void AddPipe(SafeFileHandle pipe, string taskId, Func<bool> onReadable) => Add(new Watch(pipe, taskId, onReadable, null));
+
+    private void Add(Watch watch)
     {
         lock (_lock)
         {
-            _watched.Add((pidFd, run));
+            ObjectDisposedException.ThrowIf(_stopping, this);
+            _watched.Add(watch);
         }
 
         Wake();
     }
 
     /// <summary>Stops watching. The tasks continue.</summary>
-    public void Dispose()
+    public void Stop()
     {
         lock (_lock)
         {
@@ -80,9 +99,15 @@ internal sealed unsafe class ProcessWatcher : IDisposable
 
         Wake();
         _thread.Join();
-        foreach ((SafeFileHandle pidFd, _) in _watched)
+    }
+
+    /// <summary>Closes the watched descriptors. Nothing else may be using them.</summary>
+    public void Dispose()
+    {
+        Stop();
+        foreach (Watch watch in _watched)
         {
-            pidFd.Dispose();
+            watch.Handle.Dispose();
         }
 
         _wakeRead.Dispose();
@@ -94,9 +119,10 @@ internal sealed unsafe class ProcessWatcher : IDisposable
     private void Loop()
     {
         byte[] drain = new byte[64];
+        long lastInterval = Stopwatch.GetTimestamp();
         while (true)
         {
-            (SafeFileHandle PidFd, ProcessRun Run)[] watched;
+            Watch[] watched;
             lock (_lock)
             {
                 if (_stopping)
@@ -111,12 +137,13 @@ internal sealed unsafe class ProcessWatcher : IDisposable
             fds[^1] = new LibC.PollFd { Fd = (int)_wakeRead.DangerousGetHandle(), Events = Linux.POLLIN };
             for (int i = 0; i < watched.Length; i++)
             {
-                fds[i] = new LibC.PollFd { Fd = (int)watched[i].PidFd.DangerousGetHandle(), Events = Linux.POLLIN };
+                fds[i] = new LibC.PollFd { Fd = (int)watched[i].Handle.DangerousGetHandle(), Events = Linux.POLLIN };
             }
 
+            int remaining = (int)Math.Ceiling(Math.Max(0, _pollMilliseconds - Stopwatch.GetElapsedTime(lastInterval).TotalMilliseconds));
             fixed (LibC.PollFd* list = fds)
             {
-                _ = LibC.poll(list, (nuint)fds.Length, watched.Length == 0 ? -1 : _pollMilliseconds);
+                _ = LibC.poll(list, (nuint)fds.Length, watched.Length == 0 ? -1 : remaining);
             }
 
             if (fds[^1].Returned != 0)
@@ -124,36 +151,47 @@ internal sealed unsafe class ProcessWatcher : IDisposable
                 _ = LibC.Read(_wakeRead, drain);
             }
 
+            bool isDue = Stopwatch.GetElapsedTime(lastInterval).TotalMilliseconds >= _pollMilliseconds;
             for (int i = 0; i < watched.Length; i++)
             {
-                Visit(watched[i], ended: fds[i].Returned != 0);
+                Visit(watched[i], isReadable: fds[i].Returned != 0, isDue);
             }
+
+            lastInterval = isDue ? Stopwatch.GetTimestamp() : lastInterval;
         }
     }
 
-    private void Visit((SafeFileHandle PidFd, ProcessRun Run) item, bool ended)
+    private void Visit(Watch watch, bool isReadable, bool isDue)
     {
+        bool keep = !isReadable;
         try
         {
-            if (!ended)
+            if (isReadable)
             {
-                item.Run.Poll();
-                return;
+                keep = watch.OnReadable();
             }
-
-            lock (_lock)
+            else if (isDue)
             {
-                _watched.Remove(item);
+                watch.OnInterval?.Invoke();
             }
-
-            item.PidFd.Dispose();
-            item.Run.OnSupervisorEnded();
         }
         catch (Exception e)
         {
             // This thread serves all tasks, so it must not end. Example: if the disk is full, lines may be missing in the log, but the task
             // continues.
-            ProcessLog.OutputDefect(_logger, item.Run.TaskId, e);
+            ProcessLog.OutputDefect(_logger, watch.TaskId, e);
+        }
+
+        if (!keep)
+        {
+            lock (_lock)
+            {
+                _watched.Remove(watch);
+            }
+
+            watch.Handle.Dispose();
         }
     }
+
+    private sealed record Watch(SafeFileHandle Handle, string TaskId, Func<bool> OnReadable, Action? OnInterval);
 }

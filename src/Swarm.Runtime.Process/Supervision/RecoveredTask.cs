@@ -16,7 +16,7 @@ internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record
         TaskRecord? record = null;
         try
         {
-            record = TaskRecord.Load(directory.Record);
+            record = TaskRecord.LoadUnrenamed(directory.Record) ?? TaskRecord.Load(directory.Record);
         }
         catch (InvalidDataException e)
         {
@@ -30,7 +30,9 @@ internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record
 
         SafeFileHandle? supervisor = TaskProcesses.OpenSupervisor(record);
         int? command = SupervisorReport.Read(directory.Report).CommandPid;
-        if (supervisor is null && command is null)
+
+        // The report is not flushed, so after a reboot an empty one does not prove that the command never ran.
+        if (supervisor is null && command is null && !(record.IsStandalone && record.IsFromEarlierBoot()))
         {
             // The command never started, or the agent crashed before it sent "go".
             return new RecoveredTask(RunState.Prepared, record, null);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
@@ -9,14 +10,15 @@ namespace Swarm.Runtime.Process;
 /// <summary>Starts the supervisor of a task. <see cref="SupervisorScript"/> explains the supervisor.</summary>
 internal static class SupervisorLauncher
 {
-    private const int AppendTo = Linux.O_RDWR | Linux.O_CREAT | Linux.O_APPEND;
-
     /// <summary>Starts the supervisor, stores its identity, and then lets it start the command.</summary>
+    /// <param name="task">The task, with its templates expanded.</param>
     /// <param name="plan">The process to start.</param>
     /// <param name="record">The stored record of the task.</param>
     /// <param name="directory">The task's directory.</param>
+    /// <param name="options">The executor's options.</param>
     /// <param name="network">The network of the task. Null for the network of the machine.</param>
     /// <param name="onStarted">Called before the command starts, with the new record and a descriptor of the supervisor.</param>
+    /// <param name="command">The directory of an additional command in a running task. Null for the main program.</param>
     /// <exception cref="IOException">The start failed. No process runs.</exception>
     public static void Launch(
         ClusterTask task,
@@ -25,81 +27,80 @@ internal static class SupervisorLauncher
         TaskDirectory directory,
         ProcessExecutorOptions options,
         TaskNamespace? network,
-        Action<TaskRecord, SafeFileHandle> onStarted
+        Action<TaskRecord, SafeFileHandle> onStarted,
+        TaskDirectory? command = null
     )
     {
-        using SafeFileHandle report = SupervisorReport.Create(directory.Report);
-        using SafeFileHandle stdout = LibC.Open(directory.RawStdout, AppendTo, LibC.OwnerOnly);
-        using SafeFileHandle stderr = LibC.Open(directory.RawStderr, AppendTo, LibC.OwnerOnly);
-        if (plan.User is { } user)
+        TaskDirectory state = command ?? directory;
+        bool isCaptured = record.MaxOutputBytes is not null;
+        using var files = new SupervisorFiles(state, plan.User);
+        files.Add(SupervisorScript.ReportDescriptor, SupervisorReport.Create(state.Report));
+        if (isCaptured)
         {
-            // Programs may open /dev/stdout again. This works only if the file belongs to their user.
-            _ = LibC.fchown(stdout, user.Uid, user.Gid);
-            _ = LibC.fchown(stderr, user.Uid, user.Gid);
+            files.AddCaptured();
+        }
+        else
+        {
+            files.AddLogged(keepInputOpen: record.IsStandalone && TaskSettings.GetMaxOutput(task) is null);
         }
 
         // The state directory can be in a directory that only root can enter. Then the task gets its own directory as a descriptor.
-        using SafeFileHandle? work =
-            plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
-                ? LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY)
-                : null;
-        (int, int)[] ownDirectory = work is null ? [] : [(Number(work), SupervisorScript.WorkDescriptor)];
+        bool isHidden = plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User);
+        if (isHidden)
+        {
+            files.Add(SupervisorScript.WorkDescriptor, LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY));
+        }
+
+        TaskCgroup? cgroup = record.Cgroup is null ? null : new TaskCgroup(record.Cgroup);
+        if (command is null)
+        {
+            cgroup?.Create(plan);
+        }
+
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
-        using SafeFileHandle goRead = read,
-            goWrite = write;
-        string defaultDirectory = work is null ? directory.Work : SupervisorScript.WorkByDescriptor;
+        using SafeFileHandle go = write;
+        files.Add(0, read);
+        string defaultDirectory = isHidden ? SupervisorScript.WorkByDescriptor : directory.Work;
         int pid = Spawner.Start(
-            SupervisorScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan),
-            TaskEnvironment.Make(task, plan, directory, hasRelativePaths: work is not null, record.DependencyDirectory, options),
-            [
-                (Number(goRead), 0),
-                (Number(stdout), 1),
-                (Number(stderr), 2),
-                (Number(report), SupervisorScript.ReportDescriptor),
-                .. ownDirectory,
-            ],
+            SupervisorScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan, isCaptured),
+            TaskEnvironment.Make(task, plan, directory, hasRelativePaths: isHidden, record.DependencyDirectory, options),
+            files.Descriptors,
             plan.User,
-            network
+            network,
+            cgroup: record.Cgroup
         );
         try
         {
-            Register(plan, record, directory, pid, onStarted);
+            cgroup?.Add(pid);
+            record = record with
+            {
+                BootId = ProcessTable.BootId,
+                SupervisorPid = pid,
+                SupervisorStartTime = ProcessTable.Read(pid)?.StartTime ?? 0,
+            };
+
+            // A command cannot start again after a reboot, because its task is gone.
+            record.Save(state.Record, flushToDisk: command is null);
+            onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor ended before the command started"));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch
         {
             // Without "go", the supervisor exits when the pipe is closed.
-            goRead.Dispose();
-            goWrite.Dispose();
+            go.Dispose();
             _ = LibC.waitpid(pid, out _, 0);
             throw;
         }
 
         // The write can fail if the supervisor has ended. The watcher detects this.
-        _ = LibC.Write(goWrite, SupervisorScript.Go);
+        _ = LibC.Write(go, SupervisorScript.Go);
     }
 
-    private static void Register(
-        ProcessPlan plan,
-        TaskRecord record,
-        TaskDirectory directory,
-        int pid,
-        Action<TaskRecord, SafeFileHandle> onStarted
-    )
-    {
-        if (record.Cgroup is { } cgroup)
-        {
-            new TaskCgroup(cgroup).Create(plan, pid);
-        }
-
-        record = record with
-        {
-            BootId = ProcessTable.BootId,
-            SupervisorPid = pid,
-            SupervisorStartTime = ProcessTable.Read(pid)?.StartTime ?? 0,
-        };
-        record.Save(directory.Record);
-        onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor ended before the command started"));
-    }
-
-    private static int Number(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
+    /// <summary>Runs a launch on a dedicated thread, so that concurrent launches share their waits for the disk and the kernel.</summary>
+    public static Task RunAsync(Action launch) =>
+        Task.Factory.StartNew(
+            launch,
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+            TaskScheduler.Default
+        );
 }

@@ -11,6 +11,9 @@ namespace Swarm.Runtime.Process;
 /// <param name="ExitCode">The exit code. Null if the command still runs or the supervisor was killed.</param>
 internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
 {
+    /// <summary>The exit code of a command that received SIGKILL.</summary>
+    public const int KilledExitCode = 128 + StopSignal.Kill;
+
     private const int MaxBytes = 256;
 
     /// <summary>
@@ -27,7 +30,6 @@ internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
             byte[] blanks = new byte[MaxBytes];
             blanks.AsSpan().Fill((byte)' ');
             RandomAccess.Write(file, blanks, 0);
-            RandomAccess.FlushToDisk(file);
             return file;
         }
         catch

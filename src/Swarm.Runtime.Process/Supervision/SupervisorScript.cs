@@ -9,7 +9,8 @@ namespace Swarm.Runtime.Process;
 /// <remarks>
 /// <para>Descriptors: 0 is a pipe from the agent. 1 and 2 are the output files. 9 is the report file. The supervisor writes "pid N" and
 /// later "exit N" to this file. If a signal ended the command, N is 128 plus the signal number. 8 is the task's own directory, if the task's
-/// user cannot enter the directories above it.</para>
+/// user cannot enter the directories above it. 5 is the command's input, and 4 keeps that input open for a sandbox. 6 is the event pipe
+/// of a <see cref="CapturedProgram"/>.</para>
 /// <para>The supervisor waits for the line "go" before it starts the command. Before the agent sends this line, it adds the supervisor to
 /// its cgroup and stores its identity. If the agent crashes earlier, the pipe closes and the supervisor exits. So every running command is
 /// known to an agent.</para>
@@ -23,9 +24,15 @@ internal static class SupervisorScript
     public const string Shell = "/bin/sh";
     public const int ReportDescriptor = 9;
     public const int WorkDescriptor = 8;
+    public const int EventsDescriptor = 6;
+    public const int InputDescriptor = 5;
+    public const int InputWriterDescriptor = 4;
 
     /// <summary>The working directory of a task that gets its directory as a descriptor.</summary>
     public const string WorkByDescriptor = "/proc/self/fd/8";
+
+    // A pipe loses its content with its last descriptor, so the supervisor stays until an agent has saved the output and kills it.
+    private const string AwaitAgent = "\nexec 6>&-; while kill -STOP $$; do :; done";
 
     // The shell passes its environment variables to the command. So this variable has a name that no task uses.
     private static readonly string Text = """
@@ -33,8 +40,8 @@ internal static class SupervisorScript
         cd /
         read -r SWARM_SUPERVISOR_WORD || exit 125
         [ "$SWARM_SUPERVISOR_WORD" = go ] || exit 125
-        exec </dev/null 7>&2 2>/dev/null
-        /bin/sh -c 'echo "pid $$" >&9; exec 9>&- 2>&7 7>&-; cd "$1" || exit 126
+        exec <&5 5<&- 7>&2 2>/dev/null
+        /bin/sh -c 'echo "pid $$" >&9; echo >&6; exec 4>&- 6>&- 9>&- 2>&7 7>&-; cd "$1" || exit 126
             [ "$1" != /proc/self/fd/8 ] || cd -P .; exec 8>&-; shift; exec "$@"' swarm-task "$@"
         echo "exit $?" >&9
         """.ReplaceLineEndings("\n");
@@ -47,6 +54,9 @@ internal static class SupervisorScript
     /// </summary>
     public static string FirstLine(ProcessPlan plan) => plan.User is { IsService: true } ? "umask 007\n" : "";
 
-    public static List<string> Arguments(string workingDirectory, ProcessPlan plan) =>
-        [Shell, "-c", FirstLine(plan) + Text, "swarm-supervisor", workingDirectory, plan.Program, .. plan.Arguments];
+    public static List<string> Arguments(string workingDirectory, ProcessPlan plan, bool isCaptured)
+    {
+        string script = FirstLine(plan) + Text + (isCaptured ? AwaitAgent : "");
+        return [Shell, "-c", script, "swarm-supervisor", workingDirectory, plan.Program, .. plan.Arguments];
+    }
 }

@@ -71,8 +71,8 @@ internal sealed class TaskCgroup(string path)
         }
     }
 
-    /// <summary>Creates the cgroup, sets its limits, and adds a process.</summary>
-    public void Create(ProcessPlan plan, int pid)
+    /// <summary>Creates the cgroup and sets its limits.</summary>
+    public void Create(ProcessPlan plan)
     {
         _cgroup.Create();
         if (plan.MemoryLimit > 0)
@@ -85,12 +85,19 @@ internal sealed class TaskCgroup(string path)
             long quota = Math.Max(MinCpuQuota, (long)(plan.NanoCpuLimit / 1e9 * CpuPeriod));
             _cgroup.Set("cpu.max", string.Create(CultureInfo.InvariantCulture, $"{quota} {CpuPeriod}"));
         }
-
-        Add(pid);
     }
 
-    /// <summary>Adds another process to the running task.</summary>
-    public void Add(int pid) => _cgroup.Add(pid);
+    /// <summary>Adds a process unless it was spawned here. A migration can wait 10 ms or more for an RCU grace period.</summary>
+    public void Add(int pid)
+    {
+        if (Members()?.Contains(pid) != true)
+        {
+            _cgroup.Add(pid);
+        }
+    }
+
+    /// <summary>Checks whether the kernel has killed a process for lack of memory.</summary>
+    public bool HasOutOfMemoryKill() => _cgroup.GetNumber("memory.events", "oom_kill") > 0;
 
     /// <summary>Measures the processes in the cgroup. Returns null if the kernel does not measure both values for this cgroup.</summary>
     public TaskMeasurement? Measure() =>
@@ -113,7 +120,7 @@ internal sealed class TaskCgroup(string path)
     /// <summary>
     /// Removes the cgroup and the cgroups that the task created in it. Returns false if one of them still contains processes.
     /// </summary>
-    public bool TryRemove() => _cgroup.TryRemove();
+    public bool TryRemove() => !Directory.Exists(path) || _cgroup.TryRemove();
 
     private static bool Enable(string baseDirectory, string controller)
     {

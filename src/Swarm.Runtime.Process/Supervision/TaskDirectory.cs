@@ -17,6 +17,8 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     private const string LogsName = "log";
     private const string StdoutName = "stdout.raw";
     private const string StderrName = "stderr.raw";
+    private const string PipeSuffix = ".pipe";
+    private const string CommandsName = "commands";
 
     public string Root { get; } = Path.Combine(tasksDirectory, taskId);
 
@@ -31,6 +33,14 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 
     public string RawStderr => Path.Combine(Logs, StderrName);
 
+    public string Input => Path.Combine(Logs, "stdin");
+
+    /// <summary>See <see cref="CapturedProgram"/>.</summary>
+    public string Events => Path.Combine(Logs, "events");
+
+    /// <summary>Contains a directory for each command, with the same record, report and output files as a task.</summary>
+    public string Commands => Path.Combine(Root, CommandsName);
+
     /// <summary>The task's own working directory.</summary>
     public string Work => Path.Combine(Root, WorkName);
 
@@ -42,14 +52,21 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     /// <summary>The directory for secrets and configs, if no memory file system is used.</summary>
     public string Dependencies => Path.Combine(Root, "dependencies");
 
+    /// <summary>Gets the named pipe that feeds a captured output file.</summary>
+    public static string PipeOf(string output) => output + PipeSuffix;
+
     /// <summary>Gets the working directory of the task that owns a raw output file. Returns null for other files.</summary>
     public static string? WorkByOutput(string path)
     {
         // The kernel adds this text to the path of a deleted file.
         const string gone = " (deleted)";
         path = path.EndsWith(gone, StringComparison.Ordinal) ? path[..^gone.Length] : path;
+        path = path.EndsWith(PipeSuffix, StringComparison.Ordinal) ? path[..^PipeSuffix.Length] : path;
         string? logs = Path.GetFileName(path) is StdoutName or StderrName ? Path.GetDirectoryName(path) : null;
-        return Path.GetFileName(logs) == LogsName && Path.GetDirectoryName(logs) is { } root ? Path.Combine(root, WorkName) : null;
+        string? root = Path.GetFileName(logs) == LogsName ? Path.GetDirectoryName(logs) : null;
+        string? parent = Path.GetDirectoryName(root);
+        root = Path.GetFileName(parent) == CommandsName ? Path.GetDirectoryName(parent) : root;
+        return root is null ? null : Path.Combine(root, WorkName);
     }
 
     public void Create(UserAccount? user)

@@ -14,20 +14,22 @@ internal sealed class TaskOutput : IDisposable
     private readonly LineLog _log;
     private readonly PortFile _ports;
     private readonly ILogger _logger;
+    private readonly TimeProvider _time;
     private readonly RawOutput _stdout;
     private readonly RawOutput _stderr;
     private string? _lastError;
 
-    public TaskOutput(string taskId, TaskDirectory directory, LineLog log, PortFile ports, RunServices services)
+    public TaskOutput(string taskId, TaskDirectory directory, LineLog log, PortFile ports, RunServices services, bool isRetained)
     {
         _taskId = taskId;
         _log = log;
         _ports = ports;
         _logger = services.Logger;
-        _stdout = new RawOutput(directory.RawStdout, LogStream.Stdout, log, services.Options, services.Time);
+        _time = services.Time;
+        _stdout = new RawOutput(directory.RawStdout, LogStream.Stdout, log, services.Options, services.Time) { IsRetained = isRetained };
         try
         {
-            _stderr = new RawOutput(directory.RawStderr, LogStream.Stderr, log, services.Options, services.Time);
+            _stderr = new RawOutput(directory.RawStderr, LogStream.Stderr, log, services.Options, services.Time) { IsRetained = isRetained };
         }
         catch
         {
@@ -41,6 +43,11 @@ internal sealed class TaskOutput : IDisposable
     public bool Poll(bool last)
     {
         string? error = Try(() => CopyOutput(last));
+        if (error is not null && last)
+        {
+            _log.MarkIncomplete(_time.GetUtcNow(), error);
+        }
+
         bool changed = false;
         error ??= Try(() => changed = _ports.Refresh());
         if (error is not null && (error != _lastError || last))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -51,6 +52,9 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
             StopGrace = plan.StopGrace,
             DependencyDirectory = services.Dependencies.DirectoryOf(directory),
             ServiceUser = user,
+            IsStandalone = TaskSettings.IsStandalone(task),
+            WorkingDirectory = plan.WorkingDirectory,
+            WorkingDirectoryInode = plan.WorkingDirectory is { } path ? FileStatus.Get(path, followLink: true).Inode : 0,
             Cgroup = services.CgroupBase is null ? null : Path.Combine(services.CgroupBase, taskId),
         };
         if (Directory.Exists(directory.Root))
@@ -69,7 +73,8 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
                 ProcessPlanner.CheckAccess(record.DependencyDirectory, plan.User);
             }
 
-            record.Save(directory.Record);
+            // Nothing has run yet, and the start flushes the record before anything does.
+            record.Save(directory.Record, flushToDisk: !record.IsStandalone);
             return record;
         }
         catch

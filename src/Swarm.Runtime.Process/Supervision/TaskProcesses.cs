@@ -30,6 +30,19 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
         return handle;
     }
 
+    /// <summary>Signals a supervisor, unless it has exited.</summary>
+    public static void Signal(TaskRecord record, int signal)
+    {
+        if (record.BootId == ProcessTable.BootId)
+        {
+            _ = ProcessTable.Signal(new ProcessEntry { Pid = record.SupervisorPid, StartTime = record.SupervisorStartTime }, signal);
+        }
+    }
+
+    /// <summary>Finds the task's processes, without its supervisor.</summary>
+    public Task<List<ProcessEntry>> FindAsync(TaskRecord record) =>
+        new ProcessTree(directory.Work, Cgroup(record), services.Scanner).FindAsync(record.SupervisorPid);
+
     /// <summary>Checks whether processes of the task run. Needs no record.</summary>
     public async Task<bool> IsRunningAsync() =>
         Directory.Exists(directory.Root) && (await new ProcessTree(directory.Work, null, services.Scanner).FindAsync(0)).Count > 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -9,6 +10,8 @@ internal sealed record TaskRecord
 {
     /// <summary>The format version of this record. Records with another version cannot be read.</summary>
     public const int CurrentFormat = 1;
+
+    private const string TemporarySuffix = ".tmp";
 
     public int Format { get; init; } = CurrentFormat;
 
@@ -27,6 +30,18 @@ internal sealed record TaskRecord
     /// <summary>The cgroup of the task. Null for none.</summary>
     public string? Cgroup { get; init; }
 
+    /// <summary>Whether the task has no service, and so must not start again even after a power failure.</summary>
+    public bool IsStandalone { get; init; }
+
+    /// <summary>The working directory from the specification. Null for the task's own directory.</summary>
+    public string? WorkingDirectory { get; init; }
+
+    /// <summary>The working directory's inode at prepare time, which reveals if the task has replaced it.</summary>
+    public ulong WorkingDirectoryInode { get; init; }
+
+    /// <summary>The limit for each captured stream. Null if the output only goes to the log.</summary>
+    public long? MaxOutputBytes { get; init; }
+
     /// <summary>The id of the boot during which the supervisor was started. Null if it was not started.</summary>
     public string? BootId { get; init; }
 
@@ -43,6 +58,11 @@ internal sealed record TaskRecord
     /// <exception cref="InvalidDataException">The record is damaged or has an unknown format.</exception>
     public static TaskRecord? Load(string path)
     {
+        if (FileStatus.Get(path).Kind == FileKind.None)
+        {
+            return null;
+        }
+
         try
         {
             TaskRecord? record = JsonSerializer.Deserialize(File.ReadAllBytes(path), TaskRecordJson.Default.TaskRecord);
@@ -60,10 +80,28 @@ internal sealed record TaskRecord
         }
     }
 
-    /// <summary>Writes the record atomically.</summary>
-    public void Save(string path)
+    /// <summary>Reads a standalone task's start record that was flushed, but whose rename was lost in a power failure.</summary>
+    public static TaskRecord? LoadUnrenamed(string path)
     {
-        string temporary = path + ".tmp";
+        try
+        {
+            TaskRecord? record = FileStatus.Get(path + TemporarySuffix).Kind == FileKind.Regular ? Load(path + TemporarySuffix) : null;
+            return record is { IsStandalone: true } && record.IsFromEarlierBoot() ? record : null;
+        }
+        catch (InvalidDataException)
+        {
+            // The flush did not complete, so the command never started.
+            return null;
+        }
+    }
+
+    /// <summary>Checks whether the machine has restarted since the supervisor was started.</summary>
+    public bool IsFromEarlierBoot() => BootId is not null && BootId != ProcessTable.BootId;
+
+    /// <summary>Writes the record atomically.</summary>
+    public void Save(string path, bool flushToDisk = true)
+    {
+        string temporary = path + TemporarySuffix;
         using (
             var file = new FileStream(
                 temporary,
@@ -77,7 +115,7 @@ internal sealed record TaskRecord
         )
         {
             JsonSerializer.Serialize(file, this, TaskRecordJson.Default.TaskRecord);
-            file.Flush(flushToDisk: true);
+            file.Flush(flushToDisk);
         }
 
         File.Move(temporary, path, overwrite: true);

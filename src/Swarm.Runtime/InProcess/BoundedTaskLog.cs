@@ -11,6 +11,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
     private readonly Lock _lock = new();
     private readonly Queue<TaskLogLine> _lines = new();
     private readonly List<TaskCompletionSource> _waiters = [];
+    private readonly SortedDictionary<LogStream, (long Index, TaskLogLine Notice)> _lastDropped = [];
     private long _first;
     private bool _complete;
 
@@ -19,15 +20,16 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
         DateTimeOffset now = time.GetUtcNow();
         lock (_lock)
         {
-            foreach (ReadOnlyMemory<byte> line in Split(text))
+            foreach ((ReadOnlyMemory<byte> line, bool isPartial) in Split(text))
             {
                 if (_lines.Count == maxLines)
                 {
-                    _lines.Dequeue();
+                    TaskLogLine dropped = _lines.Dequeue();
+                    _lastDropped[dropped.Stream] = (_first, new TaskLogLine(dropped.Timestamp, dropped.Stream, LogSelection.DroppedNotice));
                     _first++;
                 }
 
-                _lines.Enqueue(new TaskLogLine(now, stream, line));
+                _lines.Enqueue(new TaskLogLine(now, stream, line) { IsPartial = isPartial });
             }
         }
 
@@ -55,10 +57,12 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             List<TaskLogLine> batch;
+            List<TaskLogLine> notices;
             bool complete;
             lock (_lock)
             {
                 batch = [.. _lines.Skip((int)Math.Max(0, next - _first)).Where(line => LogSelection.Matches(options, line))];
+                notices = [.. _lastDropped.Values.Where(last => last.Index >= next).Select(static last => last.Notice)];
                 next = _first + _lines.Count;
                 complete = _complete;
                 if (options.Follow && !complete)
@@ -69,7 +73,9 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
 
             int skip = begun ? 0 : LogSelection.Skip(options);
             int from = begun || LogSelection.Tail(options) is not { } tail ? skip : Math.Max(skip, batch.Count - tail);
-            foreach (TaskLogLine line in batch.Skip(from))
+            bool wantsEarlier = begun || (from == 0 && LogSelection.Tail(options) != batch.Count);
+            notices.RemoveAll(notice => !wantsEarlier || !LogSelection.Matches(options, notice));
+            foreach (TaskLogLine line in notices.Concat(batch.Skip(from)))
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 yield return line;
@@ -85,18 +91,20 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
         }
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> text)
+    private IEnumerable<(ReadOnlyMemory<byte> Line, bool IsPartial)> Split(ReadOnlyMemory<byte> text)
     {
         do
         {
             int end = text.Span.IndexOf((byte)'\n');
             ReadOnlyMemory<byte> line = end < 0 ? text : text[..end];
-            for (; line.Length > maxLineBytes; line = line[maxLineBytes..])
+            while (line.Length > maxLineBytes)
             {
-                yield return line[..maxLineBytes];
+                int length = LogSelection.FragmentLength(line.Span, maxLineBytes);
+                yield return (line[..length], true);
+                line = line[length..];
             }
 
-            yield return line;
+            yield return (line, false);
             text = end < 0 ? ReadOnlyMemory<byte>.Empty : text[(end + 1)..];
         } while (!text.IsEmpty);
     }

@@ -15,9 +15,9 @@ public interface ITaskLogSource
     /// <item>Follow: continues until the task has ended and all lines were read, or until the reader cancels.</item>
     /// </list>
     /// </summary>
-    /// <remarks>The stored output is limited, so old lines are lost. If a reader follows too slowly, it misses lines.</remarks>
+    /// <remarks>Stored output is bounded. Where requested lines were dropped, return a notice in square brackets instead.</remarks>
     /// <param name="options">The lines to read. Do not change this object.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
-    /// <returns>The lines, without line breaks.</returns>
+    /// <returns>The lines, without line breaks. See <see cref="TaskLogLine.IsPartial"/>.</returns>
     IAsyncEnumerable<TaskLogLine> ReadLogsAsync(LogSubscriptionOptions options, CancellationToken cancellationToken = default);
 }

@@ -9,6 +9,17 @@ namespace Swarm.Runtime.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogSelection
 {
+    /// <summary>Gets the line that stands in for output that is no longer stored.</summary>
+    public static ReadOnlyMemory<byte> DroppedNotice { get; } = "[earlier output was dropped because the log is full]"u8.ToArray();
+
+    /// <summary>Gets where to split a line that exceeds <paramref name="maxBytes"/>, keeping UTF-8 characters intact.</summary>
+    public static int FragmentLength(ReadOnlySpan<byte> line, int maxBytes)
+    {
+        const int maxContinuationBytes = 3;
+        int start = line[..(maxBytes + 1)].LastIndexOfAnyExceptInRange((byte)0x80, (byte)0xBF);
+        return start > 0 && start >= maxBytes - maxContinuationBytes ? start : maxBytes;
+    }
+
     /// <summary>Checks whether a line matches the requested streams and start time.</summary>
     /// <returns>True if the line matches. The tail option is not checked.</returns>
     public static bool Matches(LogSubscriptionOptions options, in TaskLogLine line) =>

@@ -10,6 +10,12 @@ namespace Swarm.Runtime;
 public readonly record struct TaskLogLine(DateTimeOffset Timestamp, LogStream Stream, ReadOnlyMemory<byte> Data)
 {
     /// <summary>
+    /// Gets whether the task wrote no line break after <see cref="Data"/>, as in a fragment of a long line or an unterminated last
+    /// line. Default: false, and the agent appends a line break.
+    /// </summary>
+    public bool IsPartial { get; init; }
+
+    /// <summary>
     /// Gets the details that a log driver adds to the line, for example labels of the container. Default: null, which means none.
     /// </summary>
     public IReadOnlyList<LogAttr>? Details { get; init; }

@@ -173,13 +173,22 @@ public sealed class LogsMachineTests
     }
 
     [Fact]
-    public void Subscribed_TooMany_GetsEmptyOutput()
+    public void Line_Partial_GetsNoLineBreak()
+    {
+        Subscribe("s");
+        var line = new TaskLogLine(DateTimeOffset.UnixEpoch, LogStream.Stdout, "42"u8.ToArray()) { IsPartial = true };
+        Assert.Equal("42", Assert.Single(Sends(_machine.Line("s", A, line, out _)).Messages).Data.ToStringUtf8());
+    }
+
+    [Fact]
+    public void Subscribed_TooMany_GetsOnlyANotice()
     {
         Subscribe("1", follow: true);
         Subscribe("2", follow: true);
         var outputs = Subscribe("3", follow: true);
         Assert.Empty(outputs.OfType<LogsOutput.Read>());
-        Assert.True(Sends(outputs).Close);
+        Assert.Contains("too many log readers", Assert.Single(Sends(outputs).Messages).Data.ToStringUtf8());
+        Assert.True(Sends(_machine.Sent("3")).Close);
         Assert.IsType<LogsOutput.Close>(Assert.Single(_machine.Sent("3")));
     }
 

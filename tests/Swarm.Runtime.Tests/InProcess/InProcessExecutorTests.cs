@@ -297,7 +297,11 @@ public sealed class InProcessExecutorTests
         });
         DateTimeOffset begin = _time.GetUtcNow();
         ITaskController controller = Started("talk");
-        Assert.Equal(["Stdout line 3", "Stdout line 4", "Stdout line 5", "Stdout line 6"], Logs(controller, new LogSubscriptionOptions()));
+        const string notice = "Stdout [earlier output was dropped because the log is full]";
+        Assert.Equal(
+            [notice, "Stdout line 3", "Stdout line 4", "Stdout line 5", "Stdout line 6"],
+            Logs(controller, new LogSubscriptionOptions())
+        );
         Assert.Equal(["Stdout line 6"], Logs(controller, new LogSubscriptionOptions { Tail = -2 }));
         Assert.Empty(Logs(controller, new LogSubscriptionOptions { Tail = -1 }));
         Assert.Equal(["Stdout line 5", "Stdout line 6"], Logs(controller, new LogSubscriptionOptions { Tail = 2 }));
