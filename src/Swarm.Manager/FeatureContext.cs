@@ -190,8 +190,7 @@ public sealed class FeatureContext
         ArgumentNullException.ThrowIfNull(tx);
         ArgumentNullException.ThrowIfNull(call);
         ArgumentNullException.ThrowIfNull(write);
-        IStoreTransaction store = (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
-            ?? throw new ArgumentException("Pass the transaction that SubmitAsync provides.", nameof(tx));
+        IStoreTransaction store = Unwrap(tx);
         if (Receipts.Find<T>(store, call) is { } earlier)
         {
             return earlier;
@@ -214,15 +213,21 @@ public sealed class FeatureContext
     {
         ArgumentNullException.ThrowIfNull(read);
         return Writer.InspectAsync<IController, T>(
-            (any, head) => any is null ? throw LeaderErrors.NotLeader() : read(Find(), CopyingReader.For(head, _feature))
+            (any, head) => any is null ? throw LeaderErrors.NotLeader() : read(GetRunning<TController>(), CopyingReader.For(head, _feature))
         );
+    }
 
-        TController Find() =>
-            _controllers.Select(static c => c?.Running).OfType<TController>().FirstOrDefault()
-            ?? throw new SwarmException(
-                SwarmErrorCode.Unavailable,
-                $"{typeof(TController).Name} of {_title} is not running. Check the leader's health and log"
-            );
+    /// <summary>Gets one of the feature's controllers, so that a transaction can use its indexes instead of scanning the store.</summary>
+    /// <remarks>The controller has seen every earlier transaction. Use it only inside this one, and only to read its data.</remarks>
+    /// <param name="tx">The transaction from <see cref="SubmitAsync"/>.</param>
+    /// <exception cref="ArgumentException">The transaction belongs to something other than this feature.</exception>
+    /// <exception cref="SwarmException">The controller is not running.</exception>
+    public TController GetController<TController>(IStoreTransaction tx)
+        where TController : class, IController
+    {
+        ArgumentNullException.ThrowIfNull(tx);
+        _ = Unwrap(tx);
+        return GetRunning<TController>();
     }
 
     /// <summary>Waits for a quorum to confirm that this manager still leads, without writing to disk.</summary>
@@ -278,6 +283,18 @@ public sealed class FeatureContext
         _lastFailure = new Failure(Describe($"{operation} failed with {error.GetType().Name}"), _manager.Time.GetTimestamp());
         ManagerLog.FeatureFailed(_manager.CreateLogger<SwarmManager>(), _feature.Name, operation, error);
     }
+
+    private IStoreTransaction Unwrap(IStoreTransaction tx) =>
+        (CopyingTransaction.Unwrap(tx) as AdmittedTransaction)?.UnwrapFor(_feature)
+        ?? throw new ArgumentException("Pass the transaction that SubmitAsync provides.", nameof(tx));
+
+    private TController GetRunning<TController>()
+        where TController : class, IController =>
+        _controllers.Select(static c => c?.Running).OfType<TController>().FirstOrDefault()
+        ?? throw new SwarmException(
+            SwarmErrorCode.Unavailable,
+            $"{typeof(TController).Name} of {_title} is not running. Check the leader's health and log"
+        );
 
     private void RequireConfiguring()
     {

@@ -125,6 +125,7 @@ public sealed class SwarmManager : IAsyncDisposable
             new SharingFeature(),
             new BroadcastFeature(),
             new CustomResourceFeature(),
+            new SandboxFeature(),
         ];
 
     internal ReservedKinds Kinds { get; }

@@ -144,8 +144,8 @@ public sealed class SwarmManagerOptions
         _features.Add(feature);
     }
 
-    /// <summary>Gets the features that <see cref="AddFeature"/> has added.</summary>
-    public IReadOnlyList<ManagerFeature> GetFeatures() => [.. _features];
+    /// <summary>Gets the default sandbox feature, and the features that <see cref="AddFeature"/> has added.</summary>
+    public IReadOnlyList<ManagerFeature> GetFeatures() => [.. CreateFeatures().Where(static feature => feature is not BuiltInFeature)];
 
     /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
     /// <param name="name">Identifies the reactor in the log and the health check.</param>

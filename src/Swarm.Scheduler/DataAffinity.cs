@@ -160,7 +160,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
     private bool IsStoppingPredecessor(ClusterTask other, string source)
     {
-        if (!LocalVolumes.GetSources(_task.Spec).Contains(source))
+        if (other.ServiceId.Length == 0 || !LocalVolumes.GetSources(_task.Spec).Contains(source))
         {
             return false;
         }

@@ -14,7 +14,7 @@ public sealed class MethodRolesTests
     {
         // Manager features declare the roles of these services.
         IEnumerable<string> methods = Contracts
-            .Services.Where(static s => s.Name is not ("Claims" or "JobHistory" or "DashboardLinks"))
+            .Services.Where(static s => s.Name is not ("Claims" or "JobHistory" or "DashboardLinks" or "Sandboxes"))
             .SelectMany(s => s.Methods, (s, m) => $"/{s.FullName}/{m.Name}");
 
         Assert.Equal(methods.Order(StringComparer.Ordinal), MethodRoles.All.Keys.Order(StringComparer.Ordinal));

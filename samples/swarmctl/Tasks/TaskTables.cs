@@ -108,10 +108,15 @@ internal static class TaskTables
 
     // The container of a user has no service. Its task only holds its addresses.
     private static string Owner(ClusterTask task, Names names) =>
-        task.Spec?.Attachment is null ? names.Service(task.ServiceId) : task.DescribeAttachedContainer();
+        task switch
+        {
+            { Spec.Attachment: not null } => task.DescribeAttachedContainer(),
+            { ServiceId: "", ServiceAnnotations: { } standalone } => $"({standalone.Name})",
+            _ => names.Service(task.ServiceId),
+        };
 
     private static string SlotName(ClusterTask task, Names names) =>
-        task.Spec?.Attachment is null ? $"{names.Service(task.ServiceId)}.{task.Slot}" : task.DescribeAttachedContainer();
+        task.ServiceId.Length > 0 ? $"{names.Service(task.ServiceId)}.{task.Slot}" : Owner(task, names);
 
     // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
     // container is never replaced.

@@ -52,6 +52,12 @@ internal sealed class DrainPlanner
             AddService(service, [.. _leaving[service.Id].OrderBy(static t => t.Slot)]);
         }
 
+        int standalone = _leaving[""].Count(TaskSettings.IsStandalone);
+        if (standalone > 0)
+        {
+            _warnings.Add($"Runs and sandboxes cannot move, so {standalone} will be stopped. To let them finish, pause the node first.");
+        }
+
         if (_withoutNode.Count > 0)
         {
             _warnings.Add($"No other node is active, so {NameText.List(_withoutNode)} cannot move. {DescribeDeadline()}");

@@ -74,9 +74,10 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
     private static IEnumerable<string> GetMovingServices(string id, IEnumerable<ClusterTask> known) =>
         known.Where(t => t.NodeId == id && MayRun(t) && t.MustRun() && t.Slot > 0).Select(static t => t.ServiceId).Distinct();
 
-    // A task without a service only connects a container of a user to a network.
+    // Any other task only connects a user's container to a network.
     private static bool MayRun(ClusterTask task) =>
-        task.ServiceId.Length > 0 && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
+        (task.ServiceId.Length > 0 || TaskSettings.IsStandalone(task))
+        && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
 
     private void Report(Node node, ClusterTask[] left, ClusterTask[] all)
     {

@@ -63,7 +63,7 @@ internal static class EventDescriber
 
     private static ClusterEvent OfTask(ClusterEvent first, ClusterTask task, IReadOnlyDictionary<string, string> nodes, Service? owner)
     {
-        string service = task.ServiceAnnotations?.Name ?? "";
+        string service = TaskSettings.IsStandalone(task) ? "" : task.ServiceAnnotations?.Name ?? "";
         string node = task.NodeId.Length == 0 ? "" : nodes.GetValueOrDefault(task.NodeId, task.NodeId);
         string slot = task.HasSlotNumber(owner) ? task.Slot.ToString(CultureInfo.InvariantCulture) : node;
         return first with { Name = service.Length == 0 ? ObjectNaming.GetName(task) : $"{service}.{slot}", Service = service, Node = node };

@@ -127,6 +127,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             async service =>
             {
                 ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
+                if (IsRunOnceJob(service) && IsUnchanged(spec, service.Spec))
+                {
+                    return new ServiceHandle(this, service);
+                }
+
                 return await SendUpdateAsync(
                     new UpdateServiceRequest
                     {
@@ -143,6 +148,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <summary>
     /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
     /// change would replace it. Batch jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// The exception is a batch job that never restarts.
     /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
     /// </summary>
     /// <param name="service">The service as stored.</param>
@@ -163,7 +169,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
         bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
-        if (desired.Equals(service.Spec) && !service.IsBatchJob() && !isPaused && !isRolledBack)
+        if (desired.Equals(service.Spec) && (!service.IsBatchJob() || IsRunOnceJob(service)) && !isPaused && !isRolledBack)
         {
             return false;
         }
@@ -581,6 +587,17 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>
         ObjectNaming.IsId(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
+
+    // As in Docker, managers start a new run for every update, even one that changes nothing.
+    private static bool IsRunOnceJob(Service service) =>
+        service.IsBatchJob() && service.Spec.Task?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None;
+
+    private static bool IsUnchanged(ServiceSpec requested, ServiceSpec stored)
+    {
+        ServiceSpec normalized = requested.Clone();
+        SpecForm.Keep(normalized, stored);
+        return normalized.Equals(stored);
+    }
 
     private async Task<ServiceHandle> SendUpdateAsync(UpdateServiceRequest request, CancellationToken cancellationToken) =>
         new(this, (await CallAsync(Control.UpdateServiceAsync(request, cancellationToken: cancellationToken))).Service);

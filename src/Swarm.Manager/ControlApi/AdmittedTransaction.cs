@@ -89,6 +89,9 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
                 ControlRules.ResourceKind.Require(tx.GetByName<Extension>(resource.Kind) is not null, resource.Kind);
                 CreateNamed(resource.Clone());
                 break;
+            case ClusterTask task when owner is not null && TaskSettings.IsStandalone(task):
+                CreateStandalone(task);
+                break;
             default:
                 throw Unsupported("create", o);
         }
@@ -125,6 +128,9 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
                 break;
             case Resource resource:
                 UpdateResource(ReadCurrent(resource), resource.Clone());
+                break;
+            case ClusterTask task when owner is not null && TaskSettings.IsStandalone(task):
+                StopStandalone(task);
                 break;
             default:
                 throw Unsupported("update", o);

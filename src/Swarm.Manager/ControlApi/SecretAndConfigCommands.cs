@@ -31,14 +31,26 @@ internal static class SecretAndConfigCommands
         // Without its secrets, a volume can no longer be attached to a node, and its data would be lost.
         Volume? volume = tx.All<Volume>().FirstOrDefault(v => v.Spec?.Secrets.Any(s => s.Secret == stored.Id) == true);
         ControlRules.DataInUse.Require(volume is null, "secret", stored.Spec?.Annotations?.Name, "volume", volume?.Spec?.Annotations?.Name);
+        RequireNoStandaloneUser(tx, stored, "secret");
         tx.Remove<Secret>(stored.Id);
     }
 
     public static void Remove(IStoreTransaction tx, Config stored)
     {
         ServiceReferences.RequireUnused(tx.ServicesByConfig(stored.Id), "config", stored.Spec?.Annotations?.Name ?? "");
+        RequireNoStandaloneUser(tx, stored, "config");
         tx.Remove<Config>(stored.Id);
     }
+
+    private static void RequireNoStandaloneUser(IStoreReader state, IStoreObject stored, string kind)
+    {
+        ClusterTask? user = state.TasksByService("").FirstOrDefault(task => task.MustRun() && task.Spec is { } spec && Uses(spec, stored.Id));
+        ControlRules.DataInUse.Require(user is null, kind, stored.Name, "task", user is null ? null : ObjectNaming.GetName(user));
+    }
+
+    private static bool Uses(TaskSpec spec, string id) =>
+        spec.ResourceReferences.Any(r => r.ResourceId == id)
+        || (spec.Container is { } container && (container.Secrets.Any(s => s.SecretId == id) || container.Configs.Any(c => c.ConfigId == id)));
 
     // Responses do not contain the data of secrets. So a client that changes the received spec sends it back without the data.
     private static bool IsSame(ByteString stored, ByteString desired) => desired.IsEmpty || desired.Equals(stored);

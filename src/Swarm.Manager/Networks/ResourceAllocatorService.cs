@@ -151,7 +151,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     // Engines detach their containers. After a failure, some ended attachments can remain. Remove them only if the node needs their place.
     private void MakeRoom(IStoreTransaction tx, string nodeId)
     {
-        ClusterTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId)];
+        ClusterTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId).Where(static t => !TaskSettings.IsStandalone(t))];
         if (attachments.Length < maxAttachments)
         {
             return;

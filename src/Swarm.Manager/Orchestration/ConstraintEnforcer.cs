@@ -75,7 +75,12 @@ internal sealed class ConstraintEnforcer : IController
         foreach (ClusterTask task in head.TasksByNode(node.Id).Where(UsesNode).Order(Comparer<ClusterTask>.Create(SlotTasks.ByAge)))
         {
             Service? service = head.Get<Service>(task.ServiceId);
-            if (!NodeFit.Allows(service?.Spec?.Task ?? task.Spec, node) && !WaitsForUpdate(task, service, node))
+            if (TaskSettings.IsStandalone(task))
+            {
+                // Nothing would replace it, and it may have started even if its node has not reported that yet.
+                nodes.AddOrUpdateTask(task, DateTimeOffset.UnixEpoch);
+            }
+            else if (!NodeFit.Allows(service?.Spec?.Task ?? task.Spec, node) && !WaitsForUpdate(task, service, node))
             {
                 yield return (task, ConstraintsNotMet);
             }

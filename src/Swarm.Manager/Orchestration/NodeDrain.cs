@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -10,6 +11,7 @@ namespace Swarm.Manager;
 /// <remarks>
 /// A drain has two phases. In the first, <see cref="DrainedSlot"/> moves the tasks that can move, and no other running task stops. This
 /// controller ends the phase when they have moved, or at the deadline. Then the orchestrators stop all tasks that are left.
+/// Standalone tasks have no orchestrator, so this controller stops them.
 /// If no node is active, the phase ends on no node before the others, so that a database outlives its clients.
 /// </remarks>
 internal sealed class NodeDrain : IController
@@ -17,6 +19,7 @@ internal sealed class NodeDrain : IController
     private readonly SortedSet<string> _draining = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _waitingForOthers = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _nodes = new();
+    private readonly WorkQueue<string> _evicting = new();
 
     public string Name => "drain";
 
@@ -25,7 +28,11 @@ internal sealed class NodeDrain : IController
 
     /// <summary>Gets whether a task must leave its node now. Null means a removed node.</summary>
     public static bool MustLeave(ClusterTask task, Node? node) =>
-        node is null || node.HasLost(task) || (node.IsDrainedOrLeaving() && !node.KeepsWhileDraining(task));
+        node is null || node.HasLost(task) || (node.IsDrainedOrLeaving() && !node.KeepsWhileDraining(task) && !SurvivesRestart(task, node));
+
+    /// <summary>Gets whether a task keeps running after its node has announced that its application is stopping.</summary>
+    public static bool SurvivesRestart(ClusterTask task, Node node) =>
+        TaskSettings.OutlivesNode(task) && node.Status.GetReason() == StatusReason.NodeStopping && !Evicts(node);
 
     public void Initialize(IControllerInitContext context) => context.ForEach<Node>(node => Track(node.Id, node));
 
@@ -61,7 +68,28 @@ internal sealed class NodeDrain : IController
             _nodes.Add(id);
         }
 
-        return !_nodes.TryProcessAll(context, TryEnd);
+        return !_nodes.TryProcessAll(context, TryEnd) || !_evicting.TryProcessAll(context, TryStopStandalone);
+    }
+
+    private static bool Evicts(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || OtherCluster.Stops(node);
+
+    private static bool TryStopStandalone(IControllerContext context, string nodeId)
+    {
+        if (context.Head.Get<Node>(nodeId) is not { } node || !Evicts(node))
+        {
+            return true;
+        }
+
+        foreach (ClusterTask task in context.Head.TasksByServiceAndNode("", nodeId))
+        {
+            bool mustStop = TaskSettings.IsStandalone(task) && task.MustRun() && !node.KeepsWhileDraining(task);
+            if (mustStop && !context.TryUpdateOrSkip(task, tx => tx.Update(task.WithDesiredState(TaskState.Shutdown))))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private bool TryEnd(IControllerContext context, string id)
@@ -95,6 +123,11 @@ internal sealed class NodeDrain : IController
 
     private void Track(string id, Node? node)
     {
+        if (node is not null && Evicts(node))
+        {
+            _evicting.Add(id);
+        }
+
         if (node?.IsDraining() == true)
         {
             _draining.Add(id);

@@ -100,6 +100,12 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
 
     private void OnTask(ClusterTask task, StoreView state)
     {
+        // Its owner receives the result, and there can be hundreds per second.
+        if (TaskSettings.IsStandalone(task))
+        {
+            return;
+        }
+
         TaskState observed = task.ObservedState();
         bool hasEnded = observed.IsTerminal() && (observed != TaskState.Complete || task.JobIteration is null);
         if (!hasEnded && (task.DesiredState != TaskState.Shutdown || task.NodeId.Length == 0))

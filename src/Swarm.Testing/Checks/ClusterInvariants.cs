@@ -74,7 +74,10 @@ public static class ClusterInvariants
 
         RunningTask[] real =
         [
-            .. workload.Running.Where(r => state.Get<ClusterTask>(r.TaskId) is not { } task || !ignored.Contains(task.NodeId)),
+            .. workload.Running.Where(r =>
+                state.Get<ClusterTask>(r.TaskId) is not { } task
+                || !(ignored.Contains(task.NodeId) || (TaskSettings.IsStandalone(task) && task.MustRun()))
+            ),
         ];
         if (real.Length != desired)
         {

@@ -57,7 +57,8 @@ public static class ClusterLeftovers
             }
         }
 
-        return FindOldSpec(state);
+        ClusterTask? removed = state.TasksByService("").FirstOrDefault(static t => t.DesiredState == TaskState.Remove && HasStopped(t));
+        return removed is null ? FindOldSpec(state) : $"task {removed.Id} was removed and has stopped, but is still stored";
     }
 
     // A task of a removed service stays until its node has stopped it.

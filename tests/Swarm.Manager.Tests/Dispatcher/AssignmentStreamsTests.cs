@@ -38,6 +38,17 @@ public sealed class AssignmentStreamsTests
     }
 
     [Fact]
+    public void StandaloneTask_ShortlyAfterAMessage_IsSentImmediately()
+    {
+        Open(1, "n1");
+
+        _streams.OnTaskChanged(null, _state.Put(TestObjects.Task("t1", "n1").WithServiceId("")));
+        _streams.Flush(_state.View, _state.Now);
+
+        Assert.Equal((1L, MessageType.Incremental), Sent(Assert.Single(_outputs.Take())));
+    }
+
+    [Fact]
     public void Change_ShortlyAfterAMessage_WaitsForTheTimer()
     {
         Open(1, "n1");

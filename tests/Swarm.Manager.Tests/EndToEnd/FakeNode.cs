@@ -27,6 +27,11 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     public string Hostname => hostname;
 
+    public EngineDescription? Engine { get; set; }
+
+    /// <summary>False leaves the task statuses to the test.</summary>
+    public bool ReportsTasks { get; set; } = true;
+
     public string Id => _credentials.Current!.NodeId;
 
     public NodeCredentials Credentials => _credentials.Current!;
@@ -119,7 +124,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         await using IRpcConnection connection = Connect();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var dispatcher = new Dispatcher.DispatcherClient(connection.Invoker);
-        var request = new SessionRequest { Description = new NodeDescription { Hostname = hostname } };
+        var request = new SessionRequest { Description = new NodeDescription { Hostname = hostname, Engine = Engine } };
         using AsyncServerStreamingCall<SessionMessage> session = dispatcher.Session(request, cancellationToken: ended.Token);
         Assert.True(await session.ResponseStream.MoveNext(ended.Token));
         LastSession = session.ResponseStream.Current;
@@ -194,7 +199,10 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
                 Take(change);
             }
 
-            await ReportAsync(dispatcher, session, cancellationToken);
+            if (ReportsTasks)
+            {
+                await ReportAsync(dispatcher, session, cancellationToken);
+            }
         }
     }
 

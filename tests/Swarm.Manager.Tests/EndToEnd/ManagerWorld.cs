@@ -25,7 +25,7 @@ internal sealed class ManagerWorld
     private readonly List<FakeNode> _fakes = [];
     private int _nodes;
 
-    public ManagerWorld(ulong seed = 1, bool start = true, IReadOnlyList<ManagerFeature>? features = null)
+    public ManagerWorld(ulong seed = 1, bool start = true, IReadOnlyList<ManagerFeature>? features = null, bool verifies = true)
     {
         Loop = new SimulationLoop(seed);
         _random = Loop.ForkRandom();
@@ -45,7 +45,7 @@ internal sealed class ManagerWorld
                 AdvertiseAddress = Address,
                 EnabledFeatures = features,
 
-                Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
+                Store = new StoreWriterOptions { DetectMutation = verifies, VerifyEntries = verifies },
             },
             ManagerConsensus.CreateCluster(directory, Bootstrap, Address, connector, _managerHost, seed),
             Bootstrap.Node.NodeId,
@@ -84,6 +84,8 @@ internal sealed class ManagerWorld
     public StoreView State => Manager.Writer.Committed;
 
     public Control.ControlClient Control => new(Local.Invoker);
+
+    public void StepClock(TimeSpan step) => _managerHost.ClockOffset += step;
 
     public FakeNode AddNode()
     {

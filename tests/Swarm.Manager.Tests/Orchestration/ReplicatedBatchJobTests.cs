@@ -214,6 +214,23 @@ public sealed class ReplicatedBatchJobTests : IAsyncDisposable
             }
         );
 
+    [Theory]
+    [InlineData(110, false)]
+    [InlineData(130, true)]
+    public void NeverRestart_ApplicationRestarts_WaitsForTheRunningTask(int seconds, bool givesUp)
+    {
+        string id = Start(1, 1, static s => s.Restart(Condition.None));
+        ClusterTask task = ActiveIn(id, 0);
+        _world.Leave(task.NodeId);
+        _world.RunAgents();
+        _world.TakeDown(task.NodeId);
+
+        _world.Advance(seconds);
+
+        Assert.Equal(givesUp, HasEnded(id));
+        Assert.Equal(TaskState.Running, Assert.Single(_world.Tasks(id)).ObservedState());
+    }
+
     private string Start(ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
     {
         _world.AddNodes(3);

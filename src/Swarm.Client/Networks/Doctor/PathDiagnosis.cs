@@ -134,6 +134,14 @@ internal static class PathDiagnosis
     private static NetworkProblem DescribeBroken(ClusterTask receiver, string task, string node)
     {
         string description = $"the {task} on {node} has lost its connection to its networks";
+        if (
+            receiver is { ServiceId: "" } or { JobIteration: not null }
+            && receiver.Spec?.Restart?.Condition == Swarm.Api.RestartPolicy.Types.RestartCondition.None
+        )
+        {
+            return new NetworkProblem(description, "an operator of the cluster", "remove its sandbox, run or batch job, and start a new one");
+        }
+
         return receiver.Spec?.Attachment is not null
             ? new NetworkProblem(description, NetworkDiagnosis.AdministratorOf(node), $"run 'docker restart' for this container on {node}")
             : new NetworkProblem(description, "an operator of the cluster", "replace the task: run 'swarmctl network doctor --repair'")

@@ -27,7 +27,11 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder RestartOnFailure(TimeSpan? delay = null, int? maxAttempts = null, TimeSpan? window = null) =>
         Restart(Condition.OnFailure, delay, ToNumber(maxAttempts, nameof(maxAttempts)), window);
 
-    /// <summary>Never restarts tasks that end.</summary>
+    /// <summary>Does not replace a task that exits or fails.</summary>
+    /// <remarks>
+    /// This is not an at-most-once guarantee: as in Docker, changing the service can run its tasks again, and any change to a batch job
+    /// does. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
+    /// </remarks>
     /// <returns>This builder.</returns>
     public ServiceBuilder NeverRestart() => Restart(Condition.None);
 

@@ -115,6 +115,17 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
             return;
         }
 
+        // A caller is waiting for a standalone task, or for the capacity that stopping it frees. Cleanup can be batched.
+        if (
+            after is not null
+            && TaskSettings.IsStandalone(after)
+            && after.HoldsResources()
+            && _byNode.TryGetValue(after.NodeId, out AssignmentStream? stream)
+        )
+        {
+            stream.IsUrgent = true;
+        }
+
         MarkTask(before);
         if (before is null || after?.NodeId != before.NodeId)
         {
@@ -231,7 +242,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
 
         DateTimeOffset due = stream.LastSent + DispatcherOptions.AssignmentBatchDelay;
-        if (!first && !stream.MoreToSend && stream.Set.MarkedCount < options.AssignmentBatchChanges && now < due)
+        if (!first && !stream.IsUrgent && stream.Set.MarkedCount < options.AssignmentBatchChanges && now < due)
         {
             _timers.Set(stream.NodeId, due);
             return;
@@ -253,7 +264,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     {
         bool first = stream.Sequence == 0;
         List<AssignmentChange> changes = stream.Set.TakeChanges(view, options.AssignmentMessageBytes, complete: first);
-        stream.MoreToSend = stream.Set.MarkedCount > 0;
+        stream.IsUrgent = stream.Set.MarkedCount > 0;
         if (!first && changes.Count == 0)
         {
             return;
@@ -331,6 +342,6 @@ internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets
     /// <summary>The time of the last message.</summary>
     public DateTimeOffset LastSent { get; set; }
 
-    /// <summary>True if the last message did not contain all changes. The next message is then sent without a delay.</summary>
-    public bool MoreToSend { get; set; }
+    /// <summary>True if the next message skips the batching delay, for example because the last one did not contain all changes.</summary>
+    public bool IsUrgent { get; set; }
 }

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -7,4 +11,21 @@ namespace Swarm.Manager;
 internal sealed class BatchJobFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScheduleRecords.Kind];
+
+    // The task is the only record that its slot has run.
+    public override void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed)
+    {
+        if (
+            stored is ClusterTask { JobIteration: not null, Spec.Restart.Condition: RestartPolicy.Types.RestartCondition.None } task
+            && state.Get<Service>(task.ServiceId) is { } job
+            && task.GetRun() == job.GetRun()
+        )
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"removing task {task.Id} would run it again, but batch job {ObjectNaming.GetName(job)} must never restart. "
+                    + "Remove the batch job, or force an update to start a new run"
+            );
+        }
+    }
 }

@@ -13,6 +13,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal static class BatchJobSlotPlanner
 {
+    private static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(2);
+
     /// <summary>Decides the next change of a slot.</summary>
     /// <param name="batchJob">The batch job of the slot.</param>
     /// <param name="slot">The tasks of the slot, of all runs.</param>
@@ -39,7 +41,7 @@ internal static class BatchJobSlotPlanner
 
         if (Array.Find(current.All, static t => t.ObservedState() == TaskState.Complete) is not { } completed)
         {
-            return SlotPlanner.Plan(batchJob, key, current, mayReplace, head, time, options);
+            return WaitForRestart(current, head, time) ?? SlotPlanner.Plan(batchJob, key, current, mayReplace, head, time, options);
         }
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
@@ -50,6 +52,24 @@ internal static class BatchJobSlotPlanner
             surplus is null ? null : SlotPlanner.Write(surplus, TaskState.Shutdown),
             null
         );
+    }
+
+    // A node is DOWN while its application restarts. Giving up right away would fail a job whose task is still running.
+    private static SlotDecision? WaitForRestart(SlotTasks slot, IStoreReader head, ControllerTime time)
+    {
+        if (
+            slot.Runnable is not [{ } task]
+            || !task.MustRun()
+            || !TaskSettings.OutlivesNode(task)
+            || head.Get<Node>(task.NodeId) is not { Status.State: NodeStatus.Types.State.Down } node
+            || !NodeDrain.SurvivesRestart(task, node)
+        )
+        {
+            return null;
+        }
+
+        DateTimeOffset limit = time.GetStart(node.Meta.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch).After(RestartTimeout);
+        return limit <= time.Now ? null : new SlotDecision(new SlotInfo(SlotState.Active, task.NodeId, false), task, null, limit);
     }
 
     // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.

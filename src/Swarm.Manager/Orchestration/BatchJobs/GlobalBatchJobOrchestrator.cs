@@ -43,7 +43,8 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
-        bool mustLeave = node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining);
+        bool mustLeave =
+            node.MustBeEmpty() && !Array.Exists(slot.Runnable, t => node.KeepsWhileDraining(t) || NodeDrain.SurvivesRestart(t, node));
         if (mustLeave || !NodeFit.Allows(batchJob.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+// A feature can create and stop standalone tasks. They have no service, so no orchestrator replaces them.
+internal sealed partial class AdmittedTransaction
+{
+    private void CreateStandalone(ClusterTask requested)
+    {
+        var task = new ClusterTask
+        {
+            Id = requested.Id,
+            Spec = requested.Spec,
+            ServiceAnnotations = requested.ServiceAnnotations,
+            DesiredState = requested.DesiredState,
+        };
+        if (!task.Equals(requested) || task.DesiredState is not (TaskState.Running or TaskState.Complete))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "a standalone task can set only Id, Spec, ServiceAnnotations, and a DesiredState of Running or Complete"
+            );
+        }
+
+        ServiceSpec admitted = AdmitStandalone(task);
+        task.Spec = admitted.Task;
+        task.ServiceAnnotations = admitted.Annotations;
+        task.Endpoint = new Endpoint();
+        task.LogDriver = task.Spec.LogDriver ?? tx.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.TaskDefaults?.LogDriver;
+        task.Status = new ClusterTaskStatus
+        {
+            State = TaskState.New,
+            Message = SwarmKitTexts.TaskCreated,
+            Timestamp = tx.Now,
+        };
+        tx.Create(task);
+    }
+
+    // Applies the rules for the only task of a batch job.
+    private ServiceSpec AdmitStandalone(ClusterTask task)
+    {
+        var spec = new ServiceSpec
+        {
+            Annotations = task.ServiceAnnotations.Clone(),
+            Task = task.Spec?.Clone() ?? new TaskSpec(),
+            ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 },
+        };
+        if (spec.Task.Restart is { Condition: not RestartPolicy.Types.RestartCondition.None })
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "a standalone task never restarts. Create a service instead");
+        }
+
+        spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None };
+        TaskSettings.Validate(spec.Annotations, isStandalone: true);
+        Annotations serviceLabels = spec.Annotations.Clone();
+        serviceLabels.Labels.Remove(TaskSettings.HoldLabel);
+        serviceLabels.Labels.Remove(TaskSettings.MaxOutputLabel);
+        serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel);
+        SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
+
+        SpecRequest request = ServiceReferences.ResolveNetworks(tx, new SpecRequest(SpecCause.Create, new Service(), spec));
+        var violations = new SpecViolations();
+        ServiceReferences.CheckNetworks(tx, request, violations);
+        ServiceReferences.CheckSecretsAndConfigs(tx, request, violations);
+        violations.ThrowIfAny();
+
+        // This comes last, because resolving the network "none" adds a restriction.
+        NodeCapabilities.AddConstraints(request.Spec);
+        NodeCapabilities.RequireStandalone(request.Spec.Task);
+        return request.Spec;
+    }
+
+    private void StopStandalone(ClusterTask requested)
+    {
+        ClusterTask stored = ReadCurrent(requested);
+        ClusterTask stopped = stored.WithDesiredState(requested.DesiredState);
+        if (!stopped.Equals(requested) || requested.DesiredState is not (TaskState.Shutdown or TaskState.Remove))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "a standalone task can only be stopped. Set its DesiredState to Shutdown or Remove, and change nothing else"
+            );
+        }
+
+        if (stopped.DesiredState > stored.DesiredState)
+        {
+            tx.Update(stopped);
+        }
+    }
+}

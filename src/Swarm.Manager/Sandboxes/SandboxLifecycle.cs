@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
+using State = Swarm.Api.Ext.SandboxInfo.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>The state transitions of a run or a sandbox. The methods modify a record in place, and write nothing.</summary>
+internal static class SandboxLifecycle
+{
+    private const int MaxMessageLength = 1000;
+    private const int RenewalsPerIdleTimeout = 8;
+
+    /// <summary>Updates a record from its task and node.</summary>
+    public static void Observe(SandboxRecord record, IStoreReader state, Timestamp now)
+    {
+        SandboxInfo info = record.Info;
+        if (record.IsTombstone || (info.Exit is not null && !HasOutput(info, info.Exit)))
+        {
+            return;
+        }
+
+        ClusterTask? task = state.Get<ClusterTask>(info.TaskId);
+        info.NodeId = task?.NodeId ?? info.NodeId;
+        Node? node = state.Get<Node>(info.NodeId);
+        bool isDown = node?.Status?.State == NodeStatus.Types.State.Down;
+        if (node is null && info.NodeId.Length > 0)
+        {
+            End(record, Outcome.NodeLost, "its node was removed from the cluster", now);
+        }
+        else if (task is null)
+        {
+            End(record, Outcome.NodeLost, isDown ? "its node was down for too long" : "its task was deleted", now);
+        }
+        else if ((info.Exit ?? FindExit(record, task, node)) is { } exit && !(isDown && HasOutput(info, exit)))
+        {
+            End(record, exit, now);
+        }
+        else if (isDown)
+        {
+            info.Exit = null;
+            Enter(record, State.Unreachable, $"node {ObjectNaming.GetName(node!)} is down", now);
+        }
+        else if (task.ObservedState() == TaskState.Running)
+        {
+            Enter(record, State.Running, "", now);
+        }
+        else
+        {
+            Enter(record, node is null ? State.Pending : State.Starting, DescribeWait(task), now);
+        }
+    }
+
+    /// <summary>Gets how long a record may stay in its state, or null if there is no limit.</summary>
+    public static TimeSpan? GetTimeout(SandboxRecord record) =>
+        record.Info.State switch
+        {
+            State.Pending when record.Info.Id.Length > 0 => record.Limits.PlacementTimeout.ToTimeSpan(),
+            State.Starting when record.StartFailure.Length == 0 => record.Limits.StartTimeout.ToTimeSpan(),
+
+            // One period covers a dropped renewal, and the other covers use since the client's last renewal.
+            State.Running => record.Info.IdleTimeout?.ToTimeSpan() + (2 * GetRenewalPeriod(record)),
+            State.Unreachable => record.Limits.LostAfter.ToTimeSpan(),
+            _ => null,
+        };
+
+    public static TimeSpan GetRenewalPeriod(SandboxRecord record) =>
+        record.Info.IdleTimeout.OrDefault(TimeSpan.Zero) / RenewalsPerIdleTimeout;
+
+    /// <summary>Gives up on a record that has been pending, starting or unreachable for too long.</summary>
+    public static void TimeOut(SandboxRecord record, Timestamp now)
+    {
+        SandboxInfo info = record.Info;
+        string limit = GoDuration.Format(GetTimeout(record)!.Value);
+        if (info.State == State.Unreachable)
+        {
+            End(record, Outcome.NodeLost, $"{info.Message}, and did not return within {limit}", now);
+            return;
+        }
+
+        record.StartFailure = $"it was not {(info.State == State.Pending ? "placed" : "started")} within {limit}: {info.Message}";
+
+        // Only the node knows whether a placed run has started in the meantime.
+        if (info.State == State.Pending || !info.IsRun)
+        {
+            End(record, Outcome.FailedToStart, record.StartFailure, now);
+        }
+    }
+
+    /// <summary>Records activity and extends the lifetime. Returns whether the change is worth a write.</summary>
+    public static bool Renew(SandboxRecord record, Duration? lifetime, Timestamp now)
+    {
+        bool hasChanged = false;
+        if (
+            record.Info is { State: State.Running, IdleTimeout: not null }
+            && (now - record.StateSince).ToTimeSpan().Duration() >= GetRenewalPeriod(record)
+        )
+        {
+            record.StateSince = now;
+            hasChanged = true;
+        }
+
+        TimeSpan age = record.LifetimeSince is { } since ? (now - since).ToTimeSpan() : TimeSpan.Zero;
+        TimeSpan remaining = record.Limits.Lifetime.ToTimeSpan() - (age > TimeSpan.Zero ? age : TimeSpan.Zero);
+
+        // A negative age means that the clock was set back, so the remaining time is only an upper bound.
+        if (lifetime is not null && record.Info.State != State.Lost && (lifetime.ToTimeSpan() > remaining || age < TimeSpan.Zero))
+        {
+            record.Limits.Lifetime = lifetime.ToTimeSpan() > remaining ? lifetime : remaining.ToDuration();
+            record.LifetimeSince = record.LifetimeSince is null ? null : now;
+            hasChanged = true;
+        }
+
+        return hasChanged;
+    }
+
+    // A finished run still depends on its node, which has the output. Every other exit is final.
+    private static bool HasOutput(SandboxInfo info, TaskExit exit) =>
+        info.IsRun && exit.Outcome is not (Outcome.FailedToStart or Outcome.NodeLost);
+
+    private static TaskExit? FindExit(SandboxRecord record, ClusterTask task, Node? node)
+    {
+        if (!task.ObservedState().IsTerminal())
+        {
+            return null;
+        }
+
+        TaskExit exit = TaskExits.Of(task.Status);
+        if (exit.Outcome == Outcome.Canceled && record.StartFailure.Length > 0)
+        {
+            bool neverStarted = TaskExits.WasStoppedBeforeStart(task.Status);
+            exit.Outcome = neverStarted ? Outcome.FailedToStart : Outcome.Canceled;
+            exit.Message = neverStarted ? record.StartFailure : "it was stopped because its node did not confirm its start in time";
+        }
+        else if (exit.Outcome == Outcome.Canceled && node?.Spec?.Availability == NodeSpec.Types.Availability.Drain)
+        {
+            exit.Message = "its node was drained";
+        }
+
+        return exit;
+    }
+
+    private static string DescribeWait(ClusterTask task) =>
+        task.ObservedState() switch
+        {
+            _ when task.Status.Err.Length > 0 => task.Status.Err,
+            < TaskState.Assigned => "waiting for the scheduler",
+            < TaskState.Ready => "waiting for its node to prepare it, which may include an image pull",
+            TaskState.Ready when TaskSettings.IsHeld(task) => "waiting for a caller to deliver its input",
+            _ when TaskSettings.GetReadyPort(task) is { } port => $"waiting for port {port} to accept connections",
+            _ => "waiting for its program to start and pass any health check",
+        };
+
+    private static void End(SandboxRecord record, Outcome outcome, string message, Timestamp now) =>
+        End(
+            record,
+            new TaskExit
+            {
+                Outcome = outcome,
+                ExitCode = -1,
+                Message = message,
+            },
+            now
+        );
+
+    private static void End(SandboxRecord record, TaskExit exit, Timestamp now)
+    {
+        exit.Message = ForeignText.Cut(exit.Message, MaxMessageLength);
+        record.Info.Exit = exit;
+        record.LifetimeSince ??= now;
+        string message = exit.Message.Length > 0 ? exit.Message : $"its program exited with code {exit.ExitCode}";
+        Enter(record, exit.Outcome == Outcome.NodeLost ? State.Lost : State.Stopped, message, now);
+    }
+
+    private static void Enter(SandboxRecord record, State state, string message, Timestamp now)
+    {
+        SandboxInfo info = record.Info;
+        message = ForeignText.Cut(message, MaxMessageLength);
+        if (info.State != state || info.Message != message)
+        {
+            record.StateSince = info.State == state ? record.StateSince : now;
+            info.State = state;
+            info.Message = message;
+            info.Version++;
+        }
+    }
+}

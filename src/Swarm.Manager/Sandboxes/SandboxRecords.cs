@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Internal;
+using Swarm.Api.Objects;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Reads and writes the stored form of sandboxes and pools. A key is a resource id. Each read returns a private copy.</summary>
+internal static class SandboxRecords
+{
+    public const string Kind = "swarm.ext.v1.sandbox";
+    public const string PoolKind = "swarm.ext.v1.sandbox-pool";
+
+    // Resource names ignore case, and sandbox IDs must not.
+    public static string GetKey(string id) => "sandbox-" + Hash(Encoding.UTF8.GetBytes(id));
+
+    public static string GetPoolKey(string name) => "sandbox-pool-" + Hash(Encoding.UTF8.GetBytes(name));
+
+    public static string GetInstanceKey(string taskId) => "sandbox-instance-" + taskId;
+
+    public static string Hash(byte[] bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
+
+    public static bool IsUnclaimed(SandboxRecord record) => record.Info is { Id.Length: 0, Pool.Length: > 0 };
+
+    public static SandboxRecord Read(Resource resource) => SandboxRecord.Parser.ParseFrom(resource.Payload.Value);
+
+    public static SandboxRecord? Find(IStoreReader state, string key) => state.Get<Resource>(key) is { } stored ? Read(stored) : null;
+
+    public static SandboxPoolRecord ReadPool(Resource resource) => SandboxPoolRecord.Parser.ParseFrom(resource.Payload.Value);
+
+    public static SandboxPoolRecord? FindPool(IStoreReader state, string name) =>
+        state.Get<Resource>(GetPoolKey(name)) is { } stored ? ReadPool(stored) : null;
+
+    public static IEnumerable<SandboxPoolRecord> ReadPools(IStoreReader state) => state.ResourcesByKind(PoolKind).Select(ReadPool);
+
+    /// <summary>Creates the task for a spec, and returns its id.</summary>
+    public static string CreateTask(IStoreTransaction tx, SandboxSpec spec)
+    {
+        var task = new ClusterTask
+        {
+            Id = tx.Ids.NewId(),
+            Spec = spec.Task,
+            ServiceAnnotations = new Annotations { Name = spec.IsRun ? "run" : "sandbox", Labels = { spec.Labels } },
+            DesiredState = spec.IsRun ? TaskState.Complete : TaskState.Running,
+        };
+        tx.Create(task);
+        return task.Id;
+    }
+
+    public static void StopTask(IStoreTransaction tx, SandboxRecord record, TaskState desired)
+    {
+        if (tx.Get<ClusterTask>(record.Info.TaskId) is { } task)
+        {
+            tx.Update(task.WithDesiredState(desired));
+        }
+    }
+
+    public static void Save(IStoreTransaction tx, string key, SandboxRecord record)
+    {
+        record.Info.ExpiresAt = record.LifetimeSince is { } since ? since + record.Limits.Lifetime : null;
+        Write(tx, Kind, key, record);
+    }
+
+    public static void SavePool(IStoreTransaction tx, SandboxPoolRecord pool) => Write(tx, PoolKind, GetPoolKey(pool.Settings.Name), pool);
+
+    /// <summary>Removes a record. Its task keeps its reservations until the node has stopped it.</summary>
+    public static void Remove(IStoreTransaction tx, string key)
+    {
+        StopTask(tx, Find(tx, key)!, TaskState.Remove);
+        tx.Remove<Resource>(key);
+    }
+
+    private static void Write(IStoreTransaction tx, string kind, string key, IMessage payload)
+    {
+        if (tx.Get<Resource>(key) is { } stored)
+        {
+            tx.Update(stored.WithPayload(Payloads.Pack(payload)));
+            return;
+        }
+
+        tx.Create(
+            new Resource
+            {
+                Id = key,
+                Kind = kind,
+                Annotations = new Annotations { Name = key },
+                Payload = Payloads.Pack(payload),
+            }
+        );
+    }
+}

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Serves <c>swarm.ext.v1.Sandboxes</c> on the leader. Thread-safe.</summary>
+internal sealed class SandboxService(FeatureContext manager) : Sandboxes.SandboxesBase
+{
+    private const int MaxPools = 256;
+    private const int PageBytes = 1 << 20;
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
+
+    public override async Task<SandboxInfo> CreateSandbox(CreateSandboxRequest request, ServerCallContext context)
+    {
+        SandboxSpecs.Validate(request);
+        string specHash = request.Spec is { } spec ? SandboxSpecs.Hash(spec) : "";
+        SandboxReference? existing = null;
+        SandboxReference? created = null;
+        await manager.SubmitAsync("sandbox.create", GetOrCreate, context.CancellationToken);
+
+        // Without a write, nothing has confirmed that this manager's state is current.
+        return Require(existing is null ? manager.Committed : await manager.ReadAsync(context.CancellationToken), (existing ?? created)!);
+
+        void GetOrCreate(IStoreTransaction tx)
+        {
+            existing = Attach(tx, request, specHash);
+            try
+            {
+                created = existing is null ? manager.WriteOnce(tx, context, () => Create(tx, request, specHash)) : null;
+            }
+            catch (SwarmException e) when (e.Reason == FeatureContext.SessionExpiredReason)
+            {
+                // Nothing can run twice: the ID is free, and an earlier run without an ID is held for a caller who never heard of it.
+                created = Create(tx, request, specHash);
+            }
+        }
+    }
+
+    public override async Task<SandboxInfo> GetSandbox(GetSandboxRequest request, ServerCallContext context)
+    {
+        SandboxReference reference = request.Sandbox ?? new SandboxReference();
+        SandboxInfo info = Require(await manager.ReadAsync(context.CancellationToken), reference);
+        if (info.Version > request.AfterVersion)
+        {
+            return info;
+        }
+
+        CancellationToken changed = await manager.InspectAsync<SandboxController, CancellationToken>((c, head) => c.Watch(head, info));
+        var woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using (var timeout = new CancellationTokenSource(MaxWait, manager.Mailboxes.Time))
+        using (var any = CancellationTokenSource.CreateLinkedTokenSource(changed, timeout.Token, context.CancellationToken))
+        using (any.Token.Register(() => woken.TrySetResult()))
+        {
+            await woken.Task;
+        }
+
+        // The controller sees changes before they are committed. An empty transaction waits for that, without writing.
+        await manager.SubmitAsync("sandbox.wait", static _ => { }, context.CancellationToken);
+        return Require(manager.Committed, reference);
+    }
+
+    public override async Task<ListSandboxesResponse> ListSandboxes(ListSandboxesRequest request, ServerCallContext context)
+    {
+        StoreView state = await manager.ReadAsync(context.CancellationToken);
+        IEnumerable<Resource> remaining = state
+            .ResourcesByKind(SandboxRecords.Kind)
+            .Where(r => string.CompareOrdinal(r.Id, request.PageToken) >= 0)
+            .OrderBy(static r => r.Id, StringComparer.Ordinal);
+        var page = new ListSandboxesResponse();
+        int bytes = 0;
+        foreach (Resource resource in remaining)
+        {
+            if (bytes >= PageBytes)
+            {
+                page.NextPageToken = resource.Id;
+                break;
+            }
+
+            SandboxInfo info = SandboxRecords.Read(resource).Info;
+            bool hasLabels = request.Labels.All(label => info.Labels.TryGetValue(label.Key, out string? value) && value == label.Value);
+            if (info.Id.Length > 0 && (request.IncludeRuns || !info.IsRun) && hasLabels)
+            {
+                page.Sandboxes.Add(info);
+                bytes += info.CalculateSize();
+            }
+        }
+
+        return page;
+    }
+
+    public override async Task<SandboxInfo> RenewSandbox(RenewSandboxRequest request, ServerCallContext context)
+    {
+        if (request.Lifetime is not null)
+        {
+            SandboxSpecs.ValidateDuration(request.Lifetime, "lifetime");
+        }
+
+        SandboxReference reference = request.Sandbox ?? new SandboxReference();
+        await manager.SubmitAsync("sandbox.renew", RenewIfPresent, context.CancellationToken);
+        return Require(await manager.ReadAsync(context.CancellationToken), reference);
+
+        void RenewIfPresent(IStoreTransaction tx)
+        {
+            if (Find(tx, reference.Id) is { IsTombstone: false } record && Matches(record, reference))
+            {
+                Renew(tx, record, request.Lifetime);
+            }
+        }
+    }
+
+    public override async Task<RemoveSandboxResponse> RemoveSandbox(SandboxReference request, ServerCallContext context)
+    {
+        string key = SandboxRecords.GetKey(request.Id);
+        RemoveSandboxResponse? response = null;
+
+        // With a task id, a resend cannot remove a later sandbox, so it needs no receipt.
+        await manager.SubmitAsync(
+            "sandbox.remove",
+            tx => response = request.TaskId.Length > 0 ? Remove(tx) : manager.WriteOnce(tx, context, () => Remove(tx)),
+            context.CancellationToken
+        );
+        return response!;
+
+        RemoveSandboxResponse Remove(IStoreTransaction tx)
+        {
+            bool exists = Matches(SandboxRecords.Find(tx, key), request);
+            if (exists)
+            {
+                SandboxRecords.Remove(tx, key);
+            }
+
+            return new RemoveSandboxResponse { Existed = exists };
+        }
+    }
+
+    public override async Task<SandboxPoolInfo> SetPool(SetSandboxPoolRequest request, ServerCallContext context)
+    {
+        SandboxSpecs.Validate(request);
+        var pool = new SandboxPoolRecord { Settings = request, SpecHash = SandboxSpecs.Hash(request) };
+        await manager.SubmitAsync("sandbox.set-pool", tx => manager.WriteOnce(tx, context, () => SavePool(tx, pool)), context.CancellationToken);
+        return Array.Find(await DescribePoolsAsync(context), p => p.Name == request.Name) ?? throw PoolNotFound(request.Name);
+    }
+
+    public override async Task<ListSandboxPoolsResponse> ListPools(ListSandboxPoolsRequest request, ServerCallContext context) =>
+        new() { Pools = { await DescribePoolsAsync(context) } };
+
+    public override async Task<RemoveSandboxResponse> RemovePool(RemoveSandboxPoolRequest request, ServerCallContext context)
+    {
+        string key = SandboxRecords.GetPoolKey(request.Name);
+        RemoveSandboxResponse? response = null;
+        await manager.SubmitAsync(
+            "sandbox.remove-pool",
+            tx => response = manager.WriteOnce(tx, context, () => Remove(tx)),
+            context.CancellationToken
+        );
+        return response!;
+
+        RemoveSandboxResponse Remove(IStoreTransaction tx)
+        {
+            bool exists = tx.Get<Resource>(key) is not null;
+            if (exists)
+            {
+                tx.Remove<Resource>(key);
+            }
+
+            return new RemoveSandboxResponse { Existed = exists };
+        }
+    }
+
+    private static bool Matches([NotNullWhen(true)] SandboxRecord? record, SandboxReference reference) =>
+        record is not null && (reference.TaskId.Length == 0 || reference.TaskId == record.Info.TaskId);
+
+    private static SandboxInfo Require(IStoreReader state, SandboxReference reference) =>
+        SandboxRecords.Find(state, SandboxRecords.GetKey(reference.Id)) is { IsTombstone: false } record && Matches(record, reference)
+            ? record.Info
+            : throw new SwarmException(SwarmErrorCode.NotFound, "the run or sandbox does not exist. It may have been removed or expired");
+
+    private static SwarmException PoolNotFound(string name) =>
+        new(SwarmErrorCode.NotFound, $"pool '{name}' does not exist. Create it with SetPoolAsync");
+
+    private static void Renew(IStoreTransaction tx, SandboxRecord record, Duration? lifetime)
+    {
+        if (SandboxLifecycle.Renew(record, lifetime, tx.Now))
+        {
+            SandboxRecords.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);
+        }
+    }
+
+    // Returns null if nothing changed, so that no receipt is written either.
+    private static Empty? SavePool(IStoreTransaction tx, SandboxPoolRecord pool)
+    {
+        SandboxPoolRecord? stored = SandboxRecords.FindPool(tx, pool.Settings.Name);
+        if (pool.Equals(stored))
+        {
+            return null;
+        }
+
+        if (stored is null && tx.ResourcesByKind(SandboxRecords.PoolKind).Count() >= MaxPools)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"the cluster already has {MaxPools} pools. Remove one first");
+        }
+
+        // Validates the task while there is a caller to report to. The two writes cancel out.
+        tx.Remove<ClusterTask>(SandboxRecords.CreateTask(tx, pool.Settings.Spec));
+        SandboxRecords.SavePool(tx, pool);
+        return new Empty();
+    }
+
+    private SandboxRecord? Find(IStoreTransaction tx, string id) =>
+        manager.GetController<SandboxController>(tx).Find(tx, SandboxRecords.GetKey(id));
+
+    private SandboxReference? Attach(IStoreTransaction tx, CreateSandboxRequest request, string specHash)
+    {
+        if (Find(tx, request.Id) is not { } record)
+        {
+            return null;
+        }
+
+        if (record.IsTombstone)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"run '{request.Id}' has already finished, and its result has expired. Increase KeepResult to keep results longer. "
+                    + "To run it again, use a new ID or call Sandboxes.RemoveAsync first"
+            );
+        }
+
+        if (request.Spec is null ? record.Info.Pool != request.Pool : record.SpecHash != specHash)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.AlreadyExists,
+                $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input or pool. "
+                    + "Use another ID, or remove it first"
+            );
+        }
+
+        Renew(tx, record, lifetime: null);
+        return new SandboxReference { Id = request.Id, TaskId = record.Info.TaskId };
+    }
+
+    private SandboxReference Create(IStoreTransaction tx, CreateSandboxRequest request, string specHash)
+    {
+        if (manager.GetClusterStoppedError() is { } stopped)
+        {
+            throw stopped;
+        }
+
+        SandboxController controller = manager.GetController<SandboxController>(tx);
+        SandboxRecord record;
+        if (request.Spec is { } spec)
+        {
+            record = controller.Start(tx, spec, specHash, pool: "");
+        }
+        else
+        {
+            SandboxPoolRecord pool = SandboxRecords.FindPool(tx, request.Pool) ?? throw PoolNotFound(request.Pool);
+            spec = pool.Settings.Spec;
+            record = controller.Claim(tx, pool);
+        }
+
+        SandboxInfo info = record.Info;
+        info.Id = request.Id.Length > 0 ? request.Id : info.TaskId;
+        info.CreatedAt = tx.Now;
+        info.IdleTimeout = spec.IdleTimeout;
+        record.LifetimeSince = spec.IsRun ? null : tx.Now;
+        SandboxRecords.Save(tx, SandboxRecords.GetKey(info.Id), record);
+        return new SandboxReference { Id = info.Id, TaskId = info.TaskId };
+    }
+
+    private async Task<SandboxPoolInfo[]> DescribePoolsAsync(ServerCallContext context)
+    {
+        await manager.ReadAsync(context.CancellationToken);
+        return await manager.InspectAsync<SandboxController, SandboxPoolInfo[]>(static (c, head) => c.DescribePools(head));
+    }
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>Validates and compares sandbox specs. The task itself is validated when it is created.</summary>
+internal static class SandboxSpecs
+{
+    private const int MaxNameLength = 256;
+    private const int MaxSpecBytes = 256 << 10;
+    private const int MaxLabelBytes = 4 << 10;
+    private const int MaxPoolSize = 10_000;
+    private const int MaxDays = 30;
+
+    public static void Validate(CreateSandboxRequest request)
+    {
+        if (request is not { Id.Length: 0, Spec.IsRun: true })
+        {
+            ValidateName(request.Id, "ID");
+        }
+
+        if (request.SourceCase == CreateSandboxRequest.SourceOneofCase.Pool)
+        {
+            ValidateName(request.Pool, "pool name");
+        }
+        else
+        {
+            Validate(request.Spec);
+        }
+    }
+
+    public static void Validate(SetSandboxPoolRequest request)
+    {
+        ValidateName(request.Name, "pool name");
+        Validate(request.Spec);
+        Require(request.Size <= MaxPoolSize, $"the pool size is {request.Size}, but the maximum is {MaxPoolSize}");
+        Require(!request.Spec.IsRun, "a pool cannot contain runs. Claim a sandbox and call ExecAsync instead");
+        Require(
+            !request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel),
+            "a pool cannot have input files. Add them to the image, or upload them after you claim a sandbox"
+        );
+    }
+
+    public static void ValidateDuration(Duration? duration, string name)
+    {
+        TimeSpan value = duration.OrDefault(TimeSpan.Zero);
+        Require(value > TimeSpan.Zero && value.TotalDays <= MaxDays, $"the {name} must be positive, and at most {MaxDays} days");
+    }
+
+    /// <summary>Hashes what must match when an ID is reused: everything but durations, user labels and registry credentials.</summary>
+    public static string Hash(SandboxSpec spec) => Hash("", spec, spec.Labels.Where(IsSetting));
+
+    /// <summary>Hashes what a pool's instances are created with. Durations apply only from the claim.</summary>
+    public static string Hash(SetSandboxPoolRequest pool) => Hash(pool.Name, pool.Spec, pool.Spec.Labels);
+
+    public static SandboxSpec GetLimits(SandboxSpec spec) =>
+        new()
+        {
+            Lifetime = spec.Lifetime,
+            PlacementTimeout = spec.PlacementTimeout,
+            StartTimeout = spec.StartTimeout,
+            LostAfter = spec.LostAfter,
+        };
+
+    public static Dictionary<string, string> GetUserLabels(SandboxSpec spec) => spec.Labels.Where(static l => !IsSetting(l)).ToDictionary();
+
+    public static string GetImage(SandboxSpec spec) =>
+        ForeignText.Cut(spec.Task.Container?.Image ?? spec.Task.GetProcess()?.Command ?? "", 2 * MaxNameLength);
+
+    private static bool IsSetting(KeyValuePair<string, string> label) => label.Key.StartsWith("swarm.ext.v1.", StringComparison.Ordinal);
+
+    private static string Hash(string pool, SandboxSpec spec, IEnumerable<KeyValuePair<string, string>> labels)
+    {
+        TaskSpec task = SpecForm.WithoutPullOptions(spec.Task)!.Clone();
+        Sort(task.Placement?.Constraints, static constraint => constraint);
+        Sort(task.Container?.Env, GetVariableName);
+        if (task.GetProcess() is { } process)
+        {
+            Sort(process.Env, GetVariableName);
+            task.Generic.Payload.Value = process.ToByteString();
+        }
+
+        var identity = new SandboxSpec
+        {
+            Task = task,
+            Labels = { labels.ToDictionary() },
+            InputHash = spec.InputHash,
+            IsRun = spec.IsRun,
+        };
+        using var bytes = new MemoryStream();
+        using (var output = new CodedOutputStream(bytes, leaveOpen: true) { Deterministic = true })
+        {
+            output.WriteString(pool);
+            identity.WriteTo(output);
+        }
+
+        return SandboxRecords.Hash(bytes.ToArray());
+    }
+
+    private static string GetVariableName(string variable) => variable.Split('=', 2)[0];
+
+    // The sort is stable, because the last value of a repeated variable wins.
+    private static void Sort(IList<string>? items, Func<string, string> getKey)
+    {
+        string[] sorted = [.. (items ?? []).OrderBy(getKey, StringComparer.Ordinal)];
+        for (int i = 0; i < sorted.Length; i++)
+        {
+            items![i] = sorted[i];
+        }
+    }
+
+    private static void Validate(SandboxSpec? spec)
+    {
+        Require(spec is { Task: not null }, "the request needs a spec with a task");
+        int bytes = spec.CalculateSize();
+        Require(bytes <= MaxSpecBytes, $"the spec has {bytes} bytes, but the maximum is {MaxSpecBytes}. Pass large values as files");
+        int labelBytes = new Annotations { Labels = { spec.Labels } }.CalculateSize();
+        Require(labelBytes <= MaxLabelBytes, $"the labels have {labelBytes} bytes, but the maximum is {MaxLabelBytes}");
+        ValidateDuration(spec.Lifetime, "lifetime");
+        ValidateDuration(spec.PlacementTimeout, "placement timeout");
+        ValidateDuration(spec.StartTimeout, "start timeout");
+        ValidateDuration(spec.LostAfter, "time that the node may be down");
+        if (spec.IdleTimeout is not null)
+        {
+            Require(!spec.IsRun, "a run cannot have an idle timeout");
+            ValidateDuration(spec.IdleTimeout, "idle timeout");
+        }
+
+        string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel, TaskSettings.HoldLabel, TaskSettings.MaxOutputLabel] : [];
+        foreach (string label in required)
+        {
+            Require(spec.Labels.ContainsKey(label), $"a run needs the label {label}");
+        }
+    }
+
+    private static void ValidateName(string value, string name) =>
+        Require(
+            ForeignText.IsPrintable(value, MaxNameLength),
+            $"the {name} must have 1 to {MaxNameLength} characters, and no control characters"
+        );
+
+    private static void Require([DoesNotReturnIf(false)] bool condition, string message)
+    {
+        if (!condition)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, message);
+        }
+    }
+}
