@@ -7,7 +7,8 @@
 #   eng/labs/engine.sh [--name NAME]   starts the engine, prints its DOCKER_HOST, and runs until you press Ctrl-C
 #   --live-restore                containers continue to run while the engine is stopped
 #   --data-size SIZE              stores the data in memory, with at most SIZE (for example 64m)
-#   --storage-driver DRIVER       the storage driver (default: overlay, or copies if overlay does not work)
+#   --storage-driver DRIVER       the storage driver (default: overlay, or copies if overlay does not work). btrfs gets its own file system
+#   --runtimes                    registers the container runtime runsc (gVisor). Needs the current engine
 #   --label KEY=VALUE             a label of the engine
 #   --machine                     the engine has its own /run and /dev/shm, like a machine. Other programs of this machine start with `nsenter --all`
 #   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one on each line. Responds to
@@ -18,7 +19,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$repository/eng/lib/need.sh"
 . "$repository/eng/lib/docker.sh"
 temp=${TMPDIR:-/tmp}
-name=engine live=no size='' driver='' label='' machine=no commanded=no inside='' all=("$@")
+name=engine live=no size='' driver='' label='' machine=no runtimes=no commanded=no inside='' all=("$@")
 current=$repository/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
 if [ -d "$current" ] && [ "${SWARM_ENGINE:-}" != installed ] && [ -z "${KERNEL_LAB:-}" ]; then
   drivers=(overlayfs native) settings='{"features":{"containerd-snapshotter":true}}'
@@ -33,6 +34,7 @@ while [ $# -gt 0 ]; do
     --data-size) size=$2; shift ;;
     --storage-driver) driver=$2; shift ;;
     --label) label=$2; shift ;;
+    --runtimes) runtimes=yes ;;
     --machine) machine=yes ;;
     --commanded) commanded=yes ;;
     --inside) inside=$2; shift ;;
@@ -41,6 +43,15 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+# The containerd image store ignores disk limits.
+[ "$driver" != btrfs ] || settings='{"features":{"containerd-snapshotter":false}}'
+if [ $runtimes = yes ]; then
+  [ -n "$current" ] || { echo "Error: --runtimes needs the current engine, which test.sh downloads." >&2; exit 2; }
+  current+=:$repository/artifacts/tools/runtimes/usr
+  # Debian's gVisor cannot set up its own network stack on recent kernels. Here, "host" means the container's network namespace.
+  settings=${settings%\}}',"runtimes":{"runsc":{"path":"/usr/bin/runsc",
+    "runtimeArgs":["--network=host","--overlay2=none","--file-access=shared"]}}}'
+fi
 
 # ---- inside the namespaces. This is their first process: when it ends, the kernel kills all processes in them.
 
@@ -125,6 +136,10 @@ inside() {
   hostname "$name"
   ip link set lo up
   [ -z "$size" ] || mount -t tmpfs -o "size=$size" tmpfs "$root/data" || { echo "failed to create a disk of size $size"; exit 1; }
+  if [ "$driver" = btrfs ]; then
+    truncate -s 1G "$root/disk" && mkfs.btrfs -q "$root/disk" >/dev/null && mount -o loop "$root/disk" "$root/data" ||
+      { echo "failed to create a btrfs disk"; exit 1; }
+  fi
   # This directory contains the id of the engine. Without its own directory, all engines of this machine would have the same id.
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
   mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the directory of the engine"; exit 1; }
@@ -167,6 +182,8 @@ take_away() { # ROOT: removes the cgroups and files of an engine after its last 
 
 if [ "$(id -u)" != 0 ]; then echo "Error: only root can start a private Docker Engine. Run this script with sudo." >&2; exit 1; fi
 need_engine || exit 1
+[ $runtimes = no ] || (cd "$repository" && need_runtimes) || exit 1
+[ "$driver" != btrfs ] || need_btrfs || exit 1
 # In its own session, the script can still clean up when somebody kills the session of the tests.
 if [ $commanded = yes ] && [ "$(ps -o sid= -p $$ | tr -d ' ')" != $$ ]; then exec setsid --wait "$0" "${all[@]}"; fi
 

@@ -85,6 +85,17 @@ need_engine() {
   return $code
 }
 
+# need_runtimes: downloads gVisor from Debian's release "forky" to artifacts/tools/runtimes.
+need_runtimes() {
+  local folder=$PWD/artifacts/tools/runtimes
+  [ -x "$folder/usr/bin/runsc" ] && return 0
+  echo "Downloading: gVisor"
+  unpack_debian "$folder" forky download runsc
+}
+
+# need_btrfs: installs the tools for a file system that enforces disk limits.
+need_btrfs() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs; }
+
 # need_python_client: installs Docker's client for Python, which tests use.
 need_python_client() {
   local module=/usr/lib/python3/dist-packages/docker
@@ -254,6 +265,8 @@ need_for_long_tests() {
   need_python_client
   need_docker_modules
   need_kubernetes
+  need_runtimes
+  need_btrfs
 }
 
 # need_dotnet: checks that the .NET SDK of global.json is installed.

@@ -137,7 +137,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             {
                 await using SwarmClient client = Connect(result);
                 SwarmClient reader = AcceptsEarlierState(result) ? AcceptEarlierState(client) : client;
-                return await run(new Invocation(this, result, reader, cancellationToken));
+                return await run(new Invocation(this, result, reader.AcceptIdPrefixes(), cancellationToken));
             }
         );
         return command;

@@ -174,6 +174,7 @@ internal static partial class SwarmdCommand
             VolumePlugins,
             GenericResources,
             NoExec,
+            .. IsolationFlags.All,
             .. DockerApiFlags.All,
             .. StandaloneFlags.All,
             .. DashboardFlags.All,
@@ -368,6 +369,7 @@ internal static partial class SwarmdCommand
             node.Tasks.StopOnShutdown = isLeaving || !parsed.GetValue(KeepTasks);
             node.Addresses.DataPath = parsed.GetValue(DataPathAddr)!;
             node.Placement.GenericResources = parsed.GetValue(GenericResources) ?? [];
+            node.Placement.ReservedFor = parsed.GetValue(IsolationFlags.ReservedFor) ?? "";
             node.Tasks.AllowExec = !parsed.GetValue(NoExec);
 
             // A node that is locked or cannot start can still leave with --force.
@@ -383,6 +385,7 @@ internal static partial class SwarmdCommand
             builder.UseDockerExecutor(docker =>
             {
                 docker.Endpoint = engine;
+                IsolationFlags.Apply(parsed, docker);
                 if (OperatingSystem.IsLinux())
                 {
                     docker.ApiSocket = api?.Socket;

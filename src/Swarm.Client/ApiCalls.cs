@@ -26,6 +26,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     private readonly CallInvoker _invoker = invoker;
     private int _waitWatches;
 
+    internal bool AcceptsIdPrefixes { get; init; }
+
     internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal Logs.LogsClient Logs { get; } = new(invoker);

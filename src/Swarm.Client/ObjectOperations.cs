@@ -43,8 +43,8 @@ public abstract class ObjectOperations<T, TFilters>
     /// <exception cref="SwarmException">The object does not exist, or the call failed.</exception>
     public virtual Task<T> GetAsync(string id, CancellationToken cancellationToken = default) => SendGetAsync(id, cancellationToken);
 
-    /// <summary>Finds an object by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
+    /// <summary>Finds an object by its ID, or else by its name. ID prefixes need <see cref="SwarmClient.AcceptIdPrefixes"/>.</summary>
+    /// <param name="reference">An ID or a name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The object.</returns>
     /// <exception cref="SwarmException">No object matches, or more than one.</exception>
@@ -73,7 +73,8 @@ public abstract class ObjectOperations<T, TFilters>
         if (found.Count == 0)
         {
             found = await ListAsync(WithIdPrefix(new TFilters(), reference), cancellationToken);
-            found = reference.Length >= MinIdPrefixLength ? found : [.. found.Where(o => o.Id == reference)];
+            bool isPrefixEnough = Calls.AcceptsIdPrefixes && reference.Length >= MinIdPrefixLength;
+            found = isPrefixEnough ? found : [.. found.Where(o => o.Id == reference)];
         }
 
         return found.Count switch

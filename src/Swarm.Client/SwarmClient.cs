@@ -13,7 +13,7 @@ namespace Swarm.Client;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Most methods require ids. To find an object by a name or by at least the first 4 characters of its id, use the <c>ResolveAsync</c> methods.
+/// Most methods require ids. To find an object by name, use the <c>ResolveAsync</c> methods.
 /// If an election interrupts an operation, the client retries it for about 30 seconds. The cluster applies each change once.
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
@@ -25,6 +25,7 @@ public partial class SwarmClient : IAsyncDisposable
 
     private readonly IRpcConnection? _connection;
     private readonly TimeProvider? _time;
+    private readonly bool _acceptsIdPrefixes;
 
     /// <summary>
     /// Creates a client that uses a call invoker, for example of the in-memory transport. The caller disposes the invoker's connection.
@@ -39,19 +40,15 @@ public partial class SwarmClient : IAsyncDisposable
         : this(invoker, connection: null, time, callTimeout) { }
 
     private SwarmClient(CallInvoker invoker, IRpcConnection? connection, TimeProvider? time, TimeSpan? callTimeout)
-    {
-        ArgumentNullException.ThrowIfNull(invoker);
+        : this(acceptsIdPrefixes: false, AddRetries(invoker, time, callTimeout, waitsForRestart: connection is not null), time) =>
         _connection = connection;
-        invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart: connection is not null));
-        if (callTimeout is { } limit)
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
-            invoker = invoker.Intercept(new CallTimeoutInterceptor(limit, time ?? TimeProvider.System));
-        }
 
+    private SwarmClient(bool acceptsIdPrefixes, CallInvoker invoker, TimeProvider? time)
+    {
+        _acceptsIdPrefixes = acceptsIdPrefixes;
         Invoker = invoker;
         _time = time;
-        var calls = new ApiCalls(invoker, time);
+        var calls = new ApiCalls(invoker, time) { AcceptsIdPrefixes = acceptsIdPrefixes };
         var nodes = new NodeOperations(calls);
         Nodes = nodes;
         var tasks = new TaskOperations(calls);
@@ -168,7 +165,18 @@ public partial class SwarmClient : IAsyncDisposable
     /// <returns>A client with the same connection. Dispose only this object, not the new client.</returns>
     /// <remarks>If the client knows several managers, it prefers a manager that has a leader.</remarks>
     public virtual SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
-        new(Invoker.Intercept(new EarlierStateInterceptor(onEarlierState)), _time);
+        new(
+            _acceptsIdPrefixes,
+            AddRetries(Invoker.Intercept(new EarlierStateInterceptor(onEarlierState)), _time, callTimeout: null, waitsForRestart: false),
+            _time
+        );
+
+    /// <summary>
+    /// Creates a client that also accepts the first 4 or more characters of an ID wherever it accepts a name. Use it only for operator
+    /// input: a name that does not exist can then match an unrelated object.
+    /// </summary>
+    /// <returns>A client with the same connection. Dispose only this object, not the new client.</returns>
+    public virtual SwarmClient AcceptIdPrefixes() => new(acceptsIdPrefixes: true, Invoker, _time);
 
     /// <summary>
     /// Returns options that make <see cref="Invoker"/> retry a feature's unary write after a lost connection or leader change. The method
@@ -183,5 +191,18 @@ public partial class SwarmClient : IAsyncDisposable
     {
         GC.SuppressFinalize(this);
         return _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
+
+    private static CallInvoker AddRetries(CallInvoker invoker, TimeProvider? time, TimeSpan? callTimeout, bool waitsForRestart)
+    {
+        ArgumentNullException.ThrowIfNull(invoker);
+        invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart));
+        if (callTimeout is { } limit)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
+            invoker = invoker.Intercept(new CallTimeoutInterceptor(limit, time ?? TimeProvider.System));
+        }
+
+        return invoker;
     }
 }

@@ -245,6 +245,10 @@ public sealed class SwarmNodeOptions
             Cluster.Managers is null or 0 or 1 or 3 or 5 or 7,
             $"SwarmNodeOptions.Cluster.Managers is {Cluster.Managers}. Set it to 0, 1, 3, 5 or 7. With 3 managers, one can fail. With 5 managers, two can fail."
         );
+        Require(
+            string.IsNullOrEmpty(Placement.ReservedFor) || ReservedNodes.IsName(Placement.ReservedFor),
+            "--reserved-for (in C#: SwarmNodeOptions.Placement.ReservedFor) must have up to 63 letters, digits, '-' and '_'."
+        );
         _ = NodeResourceText.Parse(Placement.GenericResources);
         AddressPoolRules.Validate(NewCluster.AddressPools, NewCluster.SubnetSize);
         DataPath.ValidatePort(NewCluster.DataPathPort);

@@ -26,7 +26,7 @@ namespace Swarm.Runtime.Docker;
 /// <para>If the engine is not reachable, tasks do not fail. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be repeated.
 /// Waits continue when the engine is reachable again.</para>
 /// <para>Disposing the executor does not stop the containers.</para>
-/// <para>Security: every user who can create services can run containers on this node, including privileged ones.</para>
+/// <para>Security: every user who can create services controls this node, for example through bind mounts.</para>
 /// </remarks>
 public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 {
@@ -123,7 +123,14 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             );
             _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
             Version version = (await _services.Access.ConnectAsync(either.Token)).Version;
-            _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
+            IReadOnlyList<string> capabilities = await _services.Capabilities.UpdateAsync(info, either.Token);
+            NodeDescription described = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
+            foreach (string capability in capabilities)
+            {
+                described.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
+            }
+
+            _services.Description = described;
             _isFull = await _services.Disk.IsFullAsync(info, _nodeIds.LastOrDefault() ?? "", _services, either.Token);
             cancellationToken.ThrowIfCancellationRequested();
         }

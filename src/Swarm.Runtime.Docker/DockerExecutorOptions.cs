@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Internal;
 
@@ -87,6 +88,23 @@ public sealed class DockerExecutorOptions
         set;
     }
 
+    /// <summary>
+    /// The container runtimes that tasks may select, such as <c>runsc</c>. Each must also be registered with the engine. Default: none.
+    /// </summary>
+    public IList<string> AllowedRuntimes { get; } = [];
+
+    /// <summary>The exact paths of the devices that tasks may share, such as <c>/dev/fuse</c>. Default: none.</summary>
+    public IList<string> AllowedDevices { get; } = [];
+
+    /// <summary>Whether tasks may run privileged containers, which can take over this node. Default: false.</summary>
+    public bool AllowPrivileged { get; set; }
+
+    /// <summary>
+    /// The disk limit for runs and sandboxes that set none. It applies only if the engine can enforce it. Default: 10 GiB. Range: 1 MiB to
+    /// 1 PiB, or 0 for no limit.
+    /// </summary>
+    public long SandboxDiskLimitBytes { get; set; } = 10L << 30;
+
     /// <summary>The maximum number of bytes in an output line. Longer lines are split. Default: 16 KiB. Range: 64 bytes to 1 MiB.</summary>
     public int MaxLogLineBytes { get; set; } = 16 * 1024;
 
@@ -135,6 +153,13 @@ public sealed class DockerExecutorOptions
         Check(ApiSocket is null || Path.IsPathFullyQualified(ApiSocket), nameof(ApiSocket), "must be an absolute path");
         Check(SecretsDirectory is null || OperatingSystem.IsLinux(), nameof(SecretsDirectory), "needs Linux. Remove it");
         Check(ApiSocket is null || OperatingSystem.IsLinux(), nameof(ApiSocket), "needs Linux. Remove it");
+        Check(AllowedRuntimes.All(ContainerSettings.IsName), nameof(AllowedRuntimes), "must contain names such as runsc");
+        Check(AllowedDevices.All(SharedDevice.IsSource), nameof(AllowedDevices), "must contain exact paths such as /dev/fuse");
+        Check(
+            SandboxDiskLimitBytes == 0 || ContainerSettings.IsDiskLimit(SandboxDiskLimitBytes),
+            nameof(SandboxDiskLimitBytes),
+            "must be 0, or from 1 MiB to 1 PiB"
+        );
         Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be from 64 to 1048576");
         Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be from 1 to 1000");
         Check(MaxConcurrentPulls is >= 1 and <= 100, nameof(MaxConcurrentPulls), "must be from 1 to 100");

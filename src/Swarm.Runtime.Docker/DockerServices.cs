@@ -47,6 +47,9 @@ internal sealed record DockerServices(
     /// <summary>Limits the logs of new containers.</summary>
     public LogLimit LogLimit { get; } = new();
 
+    /// <summary>What the engine can enforce and the node allows.</summary>
+    public EngineCapabilities Capabilities { get; } = new(Options, Access);
+
     /// <summary>Knows whether the disk of the engine is full.</summary>
     public EngineDisk Disk { get; } = new();
 

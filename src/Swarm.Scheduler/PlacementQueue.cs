@@ -25,6 +25,7 @@ public sealed class PlacementQueue
     private readonly PlacementOptions _options;
     private readonly TaskPlacer _placer;
     private readonly PendingGroups _pending = new();
+    private readonly PriorityHolds _holds;
     private readonly SortedDictionary<string, NodeChangeKinds> _changed = new(StringComparer.Ordinal);
 
     // In the current run, only these nodes can be suitable for a group.
@@ -40,6 +41,7 @@ public sealed class PlacementQueue
         _options = options ?? new PlacementOptions();
         Nodes = new NodeSet(_options);
         _placer = new TaskPlacer(Nodes);
+        _holds = new PriorityHolds(_placer, _pending);
     }
 
     /// <summary>Gets the nodes and their free resources. Do not modify this set: report changes to the queue.</summary>
@@ -153,7 +155,8 @@ public sealed class PlacementQueue
 
     /// <summary>
     /// Schedules the tasks that are due. Services with a higher priority are first (<see cref="PlacementLabels.Priority"/>). If the
-    /// priorities are equal, tasks with a preassigned node are first, then older tasks.
+    /// priorities are equal, tasks with a preassigned node are first, then older tasks. A task that is waiting for running tasks to finish
+    /// holds the room it needs on one node against lower priorities.
     /// </summary>
     /// <remarks>
     /// With more than 100 nodes, a later run updates the reasons of waiting tasks after a node has changed. The delay is 1 s for each 5,000
@@ -190,6 +193,8 @@ public sealed class PlacementQueue
         }
 
         _onlyNodes.Clear();
+        _holds.Review(_changed.Keys, trySkip);
+        _holds.RetryBlocked();
         FindHelpedGroups(trySkip);
         while (_pending.FirstDue is { } group)
         {
@@ -214,7 +219,8 @@ public sealed class PlacementQueue
 
         for (int i = 0; i < _options.RefreshesPerRun && _refreshesLeft > 0 && _pending.Waiting.Outdated is { } group; i++, _refreshesLeft--)
         {
-            if (!RunOrSkip(group, now, commit, trySkip))
+            // Groups that a released hold made due must go before any lower priority.
+            if (!RunOrSkip(group, now, commit, trySkip) || _pending.FirstDue is not null)
             {
                 return true;
             }
@@ -367,6 +373,14 @@ public sealed class PlacementQueue
     )
     {
         ClusterTask first = group.First!;
+        _holds.PlanAbove(group.Priority, trySkip);
+        _holds.Release(group);
+        if (_holds.RetryBlocked())
+        {
+            // The released nodes are candidates too, even though they have not changed.
+            _onlyNodes.Clear();
+        }
+
         try
         {
             return RunGroup(group, now, commit);

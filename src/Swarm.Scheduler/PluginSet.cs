@@ -26,7 +26,7 @@ internal sealed class PluginSet
     public PluginSet(IReadOnlyList<IPlacementPlugin> plugins, Action<string, ClusterTask, Exception>? onError = null)
     {
         _onError = onError;
-        _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>()];
+        _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>(), new PriorityFilter()];
         _isFilterIsolated = Array.ConvertAll(_filters, IsIsolated);
         _reserves = [.. plugins.OfType<IReservePlugin>()];
         _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadScorePlugin)];
@@ -264,7 +264,7 @@ internal static class PluginRules
     /// <summary>Gets the first error in a list of plugins. Null if there is none.</summary>
     public static string? FindError(IReadOnlyList<IPlacementPlugin> plugins)
     {
-        HashSet<string> names = ["ready", "described"];
+        HashSet<string> names = ["ready", "described", PriorityFilter.PluginName];
         foreach (IPlacementPlugin plugin in plugins)
         {
             string type = plugin.GetType().Name;

@@ -21,7 +21,7 @@ public sealed class SwarmClientTests
 
         Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync(web.Id, Cancellation)).Id);
         Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync("web", Cancellation)).Id);
-        Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync(web.Id[..10], Cancellation)).Id);
+        Assert.Equal(web.Id, (await manager.Client.AcceptIdPrefixes().Services.ResolveAsync(web.Id[..10], Cancellation)).Id);
     }
 
     [Fact]
@@ -31,9 +31,20 @@ public sealed class SwarmClientTests
         Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
 
         await AssertRejectedAsync(SwarmErrorCode.NotFound, $"service {web.Id[..1]} not found", () =>
-            manager.Client.Services.ResolveAsync(web.Id[..1], Cancellation)
+            manager.Client.AcceptIdPrefixes().Services.ResolveAsync(web.Id[..1], Cancellation)
         );
-        Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync(web.Id[..4], Cancellation)).Id);
+        Assert.Equal(web.Id, (await manager.Client.AcceptIdPrefixes().Services.ResolveAsync(web.Id[..4], Cancellation)).Id);
+    }
+
+    [Fact]
+    public async Task Remove_NameThatIsAnIdPrefix_RemovesNothing()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+
+        await AssertRejectedAsync(SwarmErrorCode.NotFound, $"service {web.Id[..4]} not found", () =>
+            manager.Client.Services.RemoveAsync(web.Id[..4], Cancellation)
+        );
     }
 
     [Fact]

@@ -26,10 +26,18 @@ internal static class Advice
             return For(reason);
         }
 
+        if (!obstacles.Any(static o => o.IsOnlyAway) && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
+        {
+            return missed.Length == 0
+                ? "Add an unreserved node, or use the reserved ones with --on-reserved-nodes"
+                : "Set up a node as described, or remove the setting from the service";
+        }
+
         // The data of the service is often on this node. On another node, it would start without it.
         return obstacles.FirstOrDefault(static o => o.IsOnlyAway) is { } away
             ? $"Bring {away.Node} back: it meets the constraints, and can have data that the other nodes do not have"
-            : string.Join(". ", missed.Select(ForConstraint).Distinct()) + ", or change the constraints";
+            : string.Join(". ", missed.Where(static c => NodeCapabilities.DescribeUnmet(c) is null).Select(ForConstraint).Distinct())
+                + ", or change the constraints";
     }
 
     private static string For(PlacementReason? reason) =>

@@ -223,6 +223,7 @@ internal static class DataNotes
 
         return !node.MustBeEmpty()
             && !DataLocationRecords.IsDeleted(location, node)
+            && !ReservedNodes.Excludes(node, spec.Task)
             && (spec.Task.Placement?.Constraints ?? []).All(c =>
                 ConstraintExpression.TryParse(c, out ConstraintExpression? parsed, out _) && parsed.Matches(node)
             );

@@ -80,6 +80,7 @@ internal sealed class NodeExplainer
         obstacles
             .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
             .Select(o => GetMissedConstraints(task, Find(o.NodeId)!))
+            .Where(static missed => missed.Length > 0)
             .MinBy(static missed => missed.Length)
         ?? [];
 
@@ -107,7 +108,7 @@ internal sealed class NodeExplainer
             PlacementReason.MissingPlugin or PlacementReason.Other => cause.NodeText ?? cause.Text,
             _ => cause.Text,
         };
-        bool meetsConstraints = GetMissedConstraints(task, node).Length == 0;
+        bool meetsConstraints = GetMissedConstraints(task, node).Length == 0 && !ReservedNodes.Excludes(node, task.Spec);
         if (!meetsConstraints && cause.Reason is PlacementReason.InsufficientResources or PlacementReason.MissingPlugin)
         {
             // The scheduler checks the constraints later. The user must solve both problems.
@@ -171,7 +172,17 @@ internal sealed class NodeExplainer
 
     private static string DescribeConstraints(ClusterTask task, Node node)
     {
+        if (ReservedNodes.Excludes(node, task.Spec))
+        {
+            return $"is reserved for '{ForeignText.Cut(ReservedNodes.Of(node), 63)}'";
+        }
+
         string[] missed = GetMissedConstraints(task, node);
+        if (missed.Length > 0 && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
+        {
+            return "cannot run the task: " + string.Join("; ", missed.Select(NodeCapabilities.DescribeUnmet));
+        }
+
         string reason = missed.Any(static c => c.StartsWith("node.hostname", StringComparison.OrdinalIgnoreCase))
             ? node.GetHostnameProblem()
             : "";

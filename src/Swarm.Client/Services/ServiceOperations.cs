@@ -45,7 +45,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>Gets a handle for an existing service. Use it to wait for the service, and to change or remove it.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
+    /// <param name="reference">An ID or a name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">No service matches, or more than one.</exception>
     public virtual async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
@@ -59,6 +59,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     public virtual async Task<ServiceHandle> CreateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(spec);
+
+        // A SwarmKit leader would not derive the constraints.
+        spec = NodeCapabilities.WithConstraints(spec);
         var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
         return new ServiceHandle(
             this,
@@ -137,7 +140,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
                     {
                         ServiceId = service.Id,
                         ServiceVersion = service.Meta.Version,
-                        Spec = spec,
+                        Spec = NodeCapabilities.WithConstraints(spec),
                     },
                     cancellationToken
                 );

@@ -32,7 +32,7 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// Explains the slot of a task in words: its current task, the reason why this task does not run, and how earlier tasks ended.
     /// </summary>
     /// <param name="reference">
-    /// An id, a name or at least the first 4 characters of an id. The task can be an earlier task of its slot.
+    /// An ID or a name. The task can be an earlier task of its slot.
     /// </param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>

@@ -66,6 +66,7 @@ internal static class ContainerConverter
                 .Select(static c => new ConfigReference { ConfigName = c.Name, File = c.File })
         );
         SetLimits(service, builder);
+        SetIsolation(service, builder);
         SetSecurity(service, spec, names, scope);
     }
 
@@ -86,6 +87,32 @@ internal static class ContainerConverter
             Options = { service.Texts("dns_opt") },
         };
         return dns.Nameservers.Count + dns.Search.Count + dns.Options.Count == 0 ? null : dns;
+    }
+
+    private static void SetIsolation(ComposeMap service, ContainerBuilder builder)
+    {
+        if (service.Find("runtime") is ComposeScalar { Text.Length: > 0 } runtime)
+        {
+            StackConverter.Check(runtime.At, () => builder.Runtime(runtime.Text));
+        }
+
+        if (service.Flag("privileged"))
+        {
+            builder.Privileged();
+        }
+
+        foreach (ComposeNode device in service.List("devices"))
+        {
+            string text = device is ComposeMap map
+                ? $"{map.Text("source")}:{map.Text("target", map.Text("source"))}:{map.Text("permissions", "rwm")}"
+                : ((ComposeScalar)device).Text;
+            StackConverter.Check(device.At, () => builder.Device(text));
+        }
+
+        if (service.Map("storage_opt")?.Find("size") is ComposeScalar size)
+        {
+            StackConverter.Check(size.At, () => builder.DiskLimit(size.Text));
+        }
     }
 
     private static void SetHealthCheck(ComposeMap check, ContainerBuilder builder)

@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -39,6 +40,7 @@ internal static class ServiceConverter
 
         Publish(service, spec);
         ResolveCertificate(spec.Annotations, names);
+        StackConverter.Check(entry.At, () => NodeCapabilities.AddConstraints(spec));
         return spec;
     }
 

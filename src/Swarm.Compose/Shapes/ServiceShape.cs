@@ -38,6 +38,15 @@ internal static class ServiceShape
         new() { ["soft"] = Shapes.Value(ComposeText.ParseSigned), ["hard"] = Shapes.Value(ComposeText.ParseSigned) }
     );
 
+    private static readonly Shape _device = Shapes.Keys(
+        new()
+        {
+            ["source"] = Shapes.Text,
+            ["target"] = Shapes.Text,
+            ["permissions"] = Shapes.Text,
+        }
+    );
+
     private static readonly Shape _network = Shapes.Keys(
         new()
         {
@@ -89,6 +98,10 @@ internal static class ServiceShape
         ["cap_add"] = Shapes.Texts,
         ["cap_drop"] = Shapes.Texts,
         ["security_opt"] = ReadSecurityOptions,
+        ["runtime"] = Shapes.Text,
+        ["privileged"] = Shapes.Flag,
+        ["devices"] = Shapes.List(static (node, scope) => node is ComposeMap ? _device(node, scope) : Shapes.Text(node, scope)),
+        ["storage_opt"] = Shapes.Keys(new() { ["size"] = Shapes.Bytes }),
         ["ulimits"] = Shapes.Named(
             static (node, scope) =>
                 _limit(node is ComposeScalar ? new ComposeMap(node.At, []).With("soft", node).With("hard", node) : node, scope)

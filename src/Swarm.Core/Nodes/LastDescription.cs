@@ -11,6 +11,9 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LastDescription
 {
+    // Capabilities must outlast an engine outage, or the tasks that require them would be evicted.
+    internal const string CapabilityPrefix = "swarm.ext.v1.can.";
+
     /// <summary>Gets whether the resources, the engine labels and the plugins of a node are known.</summary>
     /// <param name="description">The description, or null.</param>
     /// <returns>
@@ -76,6 +79,7 @@ public static class LastDescription
 
     private static bool IsOfEngineOrNetworks(string label) =>
         !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
+        || label.StartsWith(CapabilityPrefix, StringComparison.Ordinal)
         || label
             is DataPath.AddressLabel
                 or DockerWorkers.GossipLabel

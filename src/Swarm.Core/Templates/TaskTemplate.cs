@@ -49,6 +49,13 @@ public sealed class TaskTemplate : GoTemplate
     /// position.</exception>
     public string Expand(string text) => Run(text);
 
+    /// <summary>Gets a template that expands to exactly this string, both here and in Go.</summary>
+    internal static string Escape(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return text.Replace("{{", """{{"{{"}}""", StringComparison.Ordinal);
+    }
+
     /// <inheritdoc/>
     protected override bool IsTrue(object? value) => value is not (false or "" or IDictionary<string, string> { Count: 0 });
 

@@ -73,6 +73,11 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
     private SpecRequest Adjust(IStoreReader state, SpecRequest change)
     {
         change = ServiceReferences.ResolveNetworks(state, change);
+        if (change.Cause is SpecCause.Create or SpecCause.Update)
+        {
+            change = change with { Spec = NodeCapabilities.WithConstraints(change.Spec) };
+        }
+
         foreach (BuiltInFeature feature in Features)
         {
             change = feature.AdjustSpec(state, change);

@@ -46,6 +46,7 @@ internal static class NodeConfiguration
         ["Placement:EngineLabels"] = ReadLabels,
         ["Placement:GenericResources"] = static (options, key) => options.Placement.GenericResources = ReadList(key),
         ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadEnum<RebalanceMode>(key),
+        ["Placement:ReservedFor"] = static (options, key) => options.Placement.ReservedFor = ReadString(key),
         ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadBoolean(key),
         ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadBoolean(key),
         ["Storage:IsEphemeral"] = static (options, key) =>

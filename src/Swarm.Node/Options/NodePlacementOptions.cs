@@ -28,6 +28,10 @@ public sealed class NodePlacementOptions
     /// <value>Default: <see cref="RebalanceMode.Automatic"/>.</value>
     public RebalanceMode Rebalance { get; set; }
 
+    /// <summary>Gets or sets a name that reserves this node: it runs only tasks that ask for it with <c>OnReservedNodes</c>.</summary>
+    /// <value>Up to 63 letters, digits, '-' and '_'. Default: empty, so the node is not reserved.</value>
+    public string ReservedFor { get; set; } = "";
+
     internal NodePlacementOptions Copy()
     {
         var copy = (NodePlacementOptions)MemberwiseClone();

@@ -4,6 +4,9 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Recognizes the texts of a Docker Engine that have no code. Only this class reads them. Pure functions.</summary>
 internal static class EngineTexts
 {
+    /// <summary>The file system cannot limit the size of a volume.</summary>
+    public static bool HasNoQuotas(string message) => message.Contains("no quota support", StringComparison.Ordinal);
+
     // Registries use these words if the credentials are missing, wrong or expired. Some of them also do so if the image does not exist.
     private static readonly string[] LoginWords = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
 

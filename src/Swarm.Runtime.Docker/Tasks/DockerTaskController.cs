@@ -58,9 +58,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 }
 
                 ContainerPlan plan = await PlanAsync(stop);
+                await services.Capabilities.ApplyAsync(_task, plan.Create.HostConfig!, stop);
                 IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
                 await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
                 await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
+                await services.Capabilities.LimitDiskAsync(_task, plan, stop);
                 await services.EndFormerWorkAsync(stop);
                 services.Files.Write(plan, _task);
                 using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);

@@ -16,6 +16,8 @@ namespace Swarm.Scheduler;
 /// </remarks>
 public sealed class ConstraintExpression
 {
+    internal const string DefaultReason = "scheduling constraints not satisfied";
+
     private readonly NodeAttribute _attribute;
 
     private ConstraintExpression(string key, ConstraintOperator @operator, string value)
@@ -34,6 +36,9 @@ public sealed class ConstraintExpression
 
     /// <summary>Gets the value, as written by the user.</summary>
     public string Value { get; }
+
+    /// <summary>The pending reason for a node that does not meet the constraint.</summary>
+    internal string UnmetReason => field ??= NodeCapabilities.DescribeUnmet(ToString()) ?? DefaultReason;
 
     /// <summary>Parses a constraint.</summary>
     /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>

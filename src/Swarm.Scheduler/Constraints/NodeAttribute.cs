@@ -81,6 +81,7 @@ internal readonly struct NodeAttribute
             Source.Os => node.Description?.Platform?.Os ?? "",
             Source.Architecture => node.Description?.Platform?.Architecture ?? "",
             Source.NodeLabel => Label(node.Spec?.Annotations?.Labels),
+            Source.EngineLabel when _label == ReservedNodes.Label => ReservedNodes.Of(node),
             Source.EngineLabel => Label(node.Description?.Engine?.Labels),
             _ => null,
         };

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Internal;
 
-/// <summary>Accepts nodes that meet all placement constraints. No node meets an invalid constraint.</summary>
+/// <summary>Accepts nodes that meet all constraints and are not reserved for others. No node meets an invalid constraint.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConstraintFilter : IFilterPlugin
 {
-    private const string Reason = "scheduling constraints not satisfied";
-
     /// <inheritdoc/>
     public string Name => "constraints";
 
@@ -22,17 +21,17 @@ public sealed class ConstraintFilter : IFilterPlugin
         ArgumentNullException.ThrowIfNull(node);
         if (context.Requirements.Constraints is not { } constraints)
         {
-            return Reason;
+            return ConstraintExpression.DefaultReason;
         }
 
         foreach (ConstraintExpression constraint in constraints)
         {
             if (!constraint.Matches(node.Node))
             {
-                return Reason;
+                return constraint.UnmetReason;
             }
         }
 
-        return null;
+        return node.ReservedReason is { } reason && ReservedNodes.Excludes(node.Node, context.Task.Spec) ? reason : null;
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
@@ -21,6 +22,7 @@ internal sealed class DescribedFilter : IFilterPlugin
         {
             ResourceFilter or PluginFilter or PlatformFilter => true,
             ConstraintFilter => context.Requirements.Constraints is { } constraints
+                && !ReservedNodes.Excludes(node.Node, context.Task.Spec)
                 && Array.TrueForAll(constraints, c => c.Allows(node.Node)),
             _ => false,
         };

@@ -70,6 +70,13 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
     /// <summary>The number of nodes with too little of the resource.</summary>
     public int Nodes { get; private set; }
 
+    public string Name => name;
+
+    public Int128 Needed => needed;
+
+    /// <summary>Gets how much a node would have left after the reservation. Negative if it has too little.</summary>
+    public Int128 SurplusOn(NodeInfo node) => free(node) - needed;
+
     /// <summary>Gets all resources that a task reserves.</summary>
     public static ResourceShortage[] Of(ClusterTask task)
     {

@@ -75,6 +75,12 @@ public sealed class NodeInfo
     /// <summary>The ids of the tasks with local volumes that have not ended, in no order.</summary>
     internal IEnumerable<string> TasksWithVolumes => _tasksWithVolumes?.Keys ?? Enumerable.Empty<string>();
 
+    /// <summary>The pending reason for tasks that the node's reservation excludes. Null if the node is not reserved.</summary>
+    internal string? ReservedReason { get; private set; }
+
+    /// <summary>The pending tasks for which the node keeps room that lower priorities must not take.</summary>
+    internal List<ClusterTask>? AwaitedBy { get; set; }
+
     internal int HeldTasks { get; private set; }
 
     /// <summary>The last group for which <see cref="CandidateOrder"/> returned this node.</summary>
@@ -133,6 +139,7 @@ public sealed class NodeInfo
         Reach = NetworkTaskCounts.ReachOf(node);
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
         IsEngineFull = HasProblem && NodeDifference.IsEngineFull(node);
+        ReservedReason = ReservedNodes.Of(node) is { Length: > 0 } name ? $"reserved for '{ForeignText.Cut(name, 63)}'" : null;
         IsDescribed = node.Description.IsComplete();
         CountFree();
         IsReady =

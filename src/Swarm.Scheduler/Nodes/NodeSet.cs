@@ -20,6 +20,9 @@ public sealed class NodeSet
     private readonly ServiceIndex _services = new();
     private long _groups;
 
+    // Built on first use, because only clusters with competing priorities need it.
+    private Dictionary<NodeInfo, HashSet<Placed>>? _tasksByNode;
+
     /// <summary>Creates an empty set.</summary>
     /// <param name="options">The options. Null means the defaults.</param>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
@@ -174,6 +177,11 @@ public sealed class NodeSet
         Volumes.Book(task, 1);
         placed = new Placed(node, task, active);
         _tasks.Add(task.Id, placed);
+        if (_tasksByNode is not null)
+        {
+            (_tasksByNode.GetValueOrDefault(node) ?? (_tasksByNode[node] = [])).Add(placed);
+        }
+
         CountTask(placed, 1);
         return freed;
     }
@@ -188,6 +196,7 @@ public sealed class NodeSet
             return NodeChange.None;
         }
 
+        _tasksByNode?[placed.Node].Remove(placed);
         placed.Node.Book(placed.Task, -1);
         Networks.Book(placed.Task, placed.Node.Reach, -1);
         Volumes.Book(placed.Task, -1);
@@ -242,6 +251,24 @@ public sealed class NodeSet
     internal long NextGroupNumber() => ++_groups;
 
     internal IEnumerable<ClusterTask> GetTasksWithVolumes(NodeInfo node) => node.TasksWithVolumes.Select(id => _tasks[id].Task);
+
+    /// <summary>Creates a copy of a node as it would be if only some of its tasks were left.</summary>
+    internal NodeInfo Forecast(NodeInfo node, Func<ClusterTask, bool> stays)
+    {
+        _tasksByNode ??= _tasks.Values.GroupBy(static p => p.Node).ToDictionary(static g => g.Key, static g => g.ToHashSet());
+        var future = new NodeInfo(node.Id, Networks, Volumes);
+        future.SetNode(node.Node);
+        foreach (Placed placed in _tasksByNode.GetValueOrDefault(node) ?? [])
+        {
+            if (stays(placed.Task))
+            {
+                future.Book(placed.Task, 1);
+                future.CountActive(placed.Task.ServiceId, 1);
+            }
+        }
+
+        return future;
+    }
 
     private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
@@ -345,6 +372,7 @@ public sealed class NodeSet
         if (!node.IsKnown && node.HeldTasks == 0)
         {
             _nodes.Remove(node.Id);
+            _tasksByNode?.Remove(node);
         }
     }
 

@@ -40,6 +40,10 @@ internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<Ta
     /// <summary>The creation time of the oldest task.</summary>
     public DateTimeOffset CreatedAt { get; private set; } = PendingTask.CreatedAt(first);
 
+    public int Priority => _priority;
+
+    public int Count => _tasks.Count;
+
     public bool IsEmpty => _tasks.Count == 0;
 
     /// <summary>The task with the lowest slot. It represents all tasks of the group. Null if the group is empty.</summary>

@@ -252,7 +252,7 @@ public sealed class ServiceBuilderTests
             .ReserveResource("ssd", 3)
             .Container(static c =>
                 c.Image("postgres")
-                    .Hostname("db-{{.Task.Slot}}")
+                    .WithTemplates(static t => t.Hostname("db-{{.Task.Slot}}"))
                     .Host("cache", "10.0.0.5")
                     .Dns("1.1.1.1")
                     .Groups("disk")
@@ -287,6 +287,46 @@ public sealed class ServiceBuilderTests
         );
         Assert.Equal(["CMD-SHELL", "pg_isready"], spec.Healthcheck.Test);
         Assert.Equal("ada", RegistryCredentials.Decode(spec.PullOptions.RegistryAuth).Username);
+    }
+
+    [Theory]
+    [InlineData("{{secret \"flag\"}}")]
+    [InlineData("{{{.Task.ID}}}")]
+    [InlineData("{{{{{")]
+    [InlineData(" {{- `\n\\\" -}} {{/*")]
+    [InlineData("{{\"{{\"}}")]
+    public void Strings_AreLiteral(string text)
+    {
+        ServiceSpec web = ServiceBuilder.Replicated("a").Image("nginx").Container(c => c.Env("A", text).Hostname(text).Bind(text, text));
+        ServiceSpec tool = ServiceBuilder.Replicated("a").Process(p => p.Command("ls").Env("A", text).Directory("/" + text));
+        ContainerSpec container = web.Task.Container;
+        ProcessSpec process = ProcessSpec.Parser.ParseFrom(tool.Task.Generic.Payload.Value);
+        Mount mount = container.Mounts[0];
+
+        string[] stored = [container.Env[0][2..], container.Hostname, mount.Source, mount.Target, process.Env[0][2..], process.Dir[1..]];
+        Assert.All(stored, value => Assert.Equal(text, new TaskTemplate(null, null).Expand(value)));
+    }
+
+    [Fact]
+    public void WithTemplates_AppliesOnlyInside()
+    {
+        var spec = new ContainerSpec();
+        var builder = new ContainerBuilder(spec);
+        builder.WithTemplates(static t => t.Env("A", "{{.Task.ID}}")).Env("B", "{{.Task.ID}}");
+
+        Assert.Equal(["A={{.Task.ID}}", "B={{\"{{\"}}.Task.ID}}"], spec.Env);
+        Assert.Throws<ArgumentException>(() => builder.Env("C={{.Task.ID}}", ""));
+    }
+
+    [Fact]
+    public void DerivedConstraints_AreStable_AndFollowTheSettings()
+    {
+        ServiceSpec spec = ServiceBuilder.Replicated("a").Image("nginx").Container(static c => c.Privileged().Runtime("runsc"));
+        spec.Task.Placement.Constraints.Add("node.role==worker");
+        Assert.Equal(spec, ServiceBuilder.From(spec).Build());
+
+        spec = ServiceBuilder.From(spec).Container(static c => c.Runtime(null));
+        Assert.Equal(["engine.labels.swarm.ext.v1.can.privileged==true", "node.role==worker"], spec.Task.Placement.Constraints);
     }
 
     [Fact]

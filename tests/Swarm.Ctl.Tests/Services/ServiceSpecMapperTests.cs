@@ -18,6 +18,23 @@ public sealed class ServiceSpecMapperTests
         Assert.Equal(TestObjects.Spec("web", replicas: 1), Create("--name web --image busybox:local"));
 
     [Fact]
+    public void Create_IsolationFlags_MatchTheBuilder()
+    {
+        ServiceSpec expected = TestObjects.Spec("web", replicas: 1);
+        new ServiceBuilder(expected)
+            .OnReservedNodes("ci")
+            .Container(static c => c.Runtime("runsc").Privileged().Device("/dev/kvm").DiskLimit("1g"));
+
+        Assert.Equal(
+            expected,
+            Create(
+                "--name web --image busybox:local --on-reserved-nodes ci "
+                    + "--container-runtime runsc --privileged --device /dev/kvm --limit-disk 1g"
+            )
+        );
+    }
+
+    [Fact]
     public void Create_Process_HasItsSpecAsPayload()
     {
         ServiceSpec spec = Create(

@@ -66,6 +66,17 @@ public sealed class ServiceSpecRuleTests
         SpecRules.PlacementLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels[label] = value));
 
     [Fact]
+    public void ContainerLabel_Accepted() => Specs.CheckContainer(static c => c.Labels["swarm.ext.v1.devices"] = "/dev/fuse");
+
+    [Theory]
+    [InlineData("devices", "/dev/../etc")]
+    [InlineData("disk-limit", "1")]
+    [InlineData("privileged", "yes")]
+    [InlineData("runtime", "")]
+    public void ContainerLabel_Rejected(string label, string value) =>
+        SpecRules.ContainerLabel.Rejects(() => Specs.CheckContainer(c => c.Labels["swarm.ext.v1." + label] = value));
+
+    [Fact]
     public void StopDelayLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.stop-delay"] = "0.5");
 
     [Theory]

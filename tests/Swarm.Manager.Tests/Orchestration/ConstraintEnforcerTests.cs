@@ -41,6 +41,21 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     }
 
     [Fact]
+    public void NodeReserved_OtherTasksLeave_UntilItIsReleased()
+    {
+        string id = StartZoned();
+        _world.SetLabel("n1", ReservedNodes.Label, "untrusted");
+        _world.Advance(10);
+
+        Assert.Empty(_world.Running(id));
+        Assert.Contains("reserved for 'untrusted' on 1 node", _world.MustRunIn(id, 1).Status.Err, StringComparison.Ordinal);
+
+        _world.SetLabel("n1", ReservedNodes.Label, "");
+        _world.Advance(10);
+        Assert.Single(_world.Running(id));
+    }
+
+    [Fact]
     public void LabelChanges_AreNotRestartAttempts()
     {
         string id = StartZoned();

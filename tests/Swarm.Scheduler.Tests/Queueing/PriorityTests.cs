@@ -75,10 +75,104 @@ public sealed class PriorityTests
         Assert.Equal(["third", "second", "first"], Run());
     }
 
-    private void Add(string id, int priority = 0, int age = 0, string? service = null, string nodeId = "", string? text = null) =>
+    [Theory]
+    [InlineData(1000, 0)]
+    [InlineData(0, -1)]
+    public void Run_LargeUrgentTask_IsNotOvertaken(int high, int low)
+    {
+        Fill("a", 2);
+        Add("large", high, cpus: 2);
+        Add("small", low);
+        Assert.Empty(Run());
+
+        _queue.TaskRemoved("a0");
+        Assert.Empty(Run());
+        Assert.Contains("held for a higher-priority task", _queue.ReasonFor("small")!.Text, StringComparison.Ordinal);
+        _queue.TaskRemoved("a1");
+        Assert.Equal(["large"], Run());
+        _queue.TaskRemoved("large");
+        Assert.Equal(["small"], Run());
+    }
+
+    [Theory]
+    [InlineData("other", 3)]
+    [InlineData("filler", 2)]
+    public void Run_UrgentTaskCanNeverFit_HoldsNothing(string service, long cpus)
+    {
+        Fill("a", 1);
+        Add("large", 1, service: service, cpus: cpus);
+        Add("small");
+
+        Assert.Equal(["small"], Run());
+    }
+
+    [Fact]
+    public void Run_UrgentTask_HoldsOnlyWhatItNeeds_UntilItIsRemoved()
+    {
+        Fill("a", 1);
+        Fill("b", 1);
+        Add("large", 1, cpus: 2);
+        Add("first");
+        Add("second");
+        Add("weightless", nodeId: "a", cpus: 0);
+        Assert.Equal(["weightless", "first"], Run());
+
+        _queue.TaskRemoved("large");
+        Assert.Equal(["second"], Run());
+    }
+
+    [Fact]
+    public void Run_AnotherNodeFreesUpFirst_TheHoldMoves()
+    {
+        Fill("a", 2);
+        Fill("b", 2);
+        Add("large", 1, cpus: 2);
+        Add("small");
+        Assert.Empty(Run());
+
+        _queue.TaskRemoved("b0");
+        Assert.Empty(Run());
+        _queue.TaskRemoved("b1");
+        Assert.Equal(["large"], Run());
+    }
+
+    [Fact]
+    public void Run_UrgentTask_WaitsForJobsRatherThanReplicas()
+    {
+        Fill("a", 1);
+        Fill("b", 2, TaskState.Complete);
+        Add("large", 1, cpus: 2);
+        Add("first");
+        Add("second");
+        Assert.Equal(["first"], Run());
+
+        _queue.TaskRemoved("b0");
+        Assert.Empty(Run());
+    }
+
+    private void Fill(string node, int tasks, TaskState desired = TaskState.Running)
+    {
+        _queue.NodeChanged(Make.Node(node, cpus: 2));
+        for (int i = 0; i < tasks; i++)
+        {
+            ClusterTask task = Make.On(node, $"{node}{i}", "filler", with: Make.Reserving(1));
+            task.DesiredState = desired;
+            _queue.TaskChanged(task, Make.Now);
+        }
+    }
+
+    private void Add(
+        string id,
+        int priority = 0,
+        int age = 0,
+        string? service = null,
+        string nodeId = "",
+        string? text = null,
+        long cpus = 1
+    ) =>
         _queue.TaskChanged(Make.Pending(id, service ?? id, with: t =>
             {
-                Make.Reserving(1)(t);
+                Make.Reserving(cpus)(t);
                 t.NodeId = nodeId;
                 t.Meta = new Meta { CreatedAt = Timestamp.FromDateTimeOffset(Make.Now - TimeSpan.FromMinutes(age)) };
                 t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Priority] = text ?? $"{priority}" } };

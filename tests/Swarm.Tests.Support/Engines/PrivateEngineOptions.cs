@@ -22,6 +22,9 @@ public sealed class PrivateEngineOptions
     /// <summary>True if the engine has its own <c>/run</c>. Then it does not find the plugins of nodes on this machine.</summary>
     public bool HasOwnRunDirectory { get; set; }
 
+    /// <summary>True to register gVisor as the runtime <c>runsc</c>.</summary>
+    public bool HasRuntimes { get; set; }
+
     internal IEnumerable<string> Arguments()
     {
         yield return "--commanded";
@@ -35,6 +38,11 @@ public sealed class PrivateEngineOptions
         if (HasOwnRunDirectory)
         {
             yield return "--machine";
+        }
+
+        if (HasRuntimes)
+        {
+            yield return "--runtimes";
         }
 
         if (DataSize is not null)

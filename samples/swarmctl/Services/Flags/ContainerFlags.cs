@@ -55,6 +55,26 @@ internal sealed class ContainerFlags
         "hyperv"
     );
 
+    private readonly Option<string?> _runtime = Flag.Text(
+        "--container-runtime",
+        "Container runtime, such as runsc, on nodes that allow it (empty for the default)",
+        "name"
+    );
+
+    private readonly Option<bool?> _privileged = new("--privileged") { Description = "Run privileged containers, on nodes that allow it" };
+
+    private readonly Option<string[]> _device = Flag.List(
+        "--device",
+        "Shared devices, on nodes that allow them: SOURCE[:TARGET][:PERMISSIONS]",
+        "device"
+    );
+
+    private readonly Option<string?> _diskLimit = Flag.Text(
+        "--limit-disk",
+        "Maximum size of a container's writable layer, such as 2g (0 for no limit)",
+        "size"
+    );
+
     /// <summary>Gets the flags for the labels of the containers.</summary>
     public EditFlags Label { get; } = new(Flag.Pairs, "--container-label", "container labels", EditFlags.KeyOf);
 
@@ -66,7 +86,20 @@ internal sealed class ContainerFlags
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Option> All =>
-        [.. Lists.Select(static l => l.Replace), _readOnly, _security, _credentialSpec, _maxPids, _oomScore, _isolation, .. Health.All];
+        [
+            .. Lists.Select(static l => l.Replace),
+            _readOnly,
+            _security,
+            _credentialSpec,
+            _maxPids,
+            _oomScore,
+            _isolation,
+            _runtime,
+            _privileged,
+            _device,
+            _diskLimit,
+            .. Health.All,
+        ];
 
     /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
     public IEnumerable<Option> Edits => [.. Lists.SelectMany(static l => l.Edits), RemoveMount];
@@ -78,14 +111,8 @@ internal sealed class ContainerFlags
     /// <param name="builder">The builder that changes this container.</param>
     public void Apply(ParseResult result, ContainerSpec container, ContainerBuilder builder)
     {
-        bool hasProfile = container.Labels.TryGetValue(ContainerBuilder.AppArmorLabel, out string? profile);
-        Label.Apply(result, container.Labels);
-        if (hasProfile)
-        {
-            // A user who replaces the labels does not mean the security profile.
-            container.Labels[ContainerBuilder.AppArmorLabel] = profile!;
-        }
-
+        ApplyLabels(result, container.Labels);
+        ApplyIsolation(result, builder);
         _sysctl.Apply(result, container.Sysctls);
         _group.Apply(result, container.Groups);
         if (_dns.IsSet(result) || _dnsSearch.IsSet(result) || _dnsOption.IsSet(result))
@@ -117,6 +144,44 @@ internal sealed class ContainerFlags
         container.OomScoreAdj = result.GetValue(_oomScore) ?? container.OomScoreAdj;
         container.Isolation = result.GetWord<ContainerSpec.Types.Isolation>(_isolation) ?? container.Isolation;
         Health.Apply(result, builder);
+    }
+
+    // Restrictions are stored as labels too. Replacing the labels must not lift them.
+    private void ApplyLabels(ParseResult result, MapField<string, string> labels)
+    {
+        MapField<string, string> before = labels.Clone();
+        Label.Apply(result, labels);
+        foreach (string key in before.Keys.Except(result.GetValue(Label.Remove) ?? []))
+        {
+            if (key.StartsWith("swarm.ext.v1.", StringComparison.Ordinal))
+            {
+                labels.TryAdd(key, before[key]);
+            }
+        }
+    }
+
+    private void ApplyIsolation(ParseResult result, ContainerBuilder builder)
+    {
+        if (result.GetValue(_runtime) is { } runtime)
+        {
+            builder.Runtime(runtime.Length > 0 ? runtime : null);
+        }
+
+        if (result.GetValue(_privileged) is { } privileged)
+        {
+            builder.Privileged(privileged);
+        }
+
+        if (result.IsSet(_device))
+        {
+            builder.NoDevices();
+            Array.ForEach(result.GetValue(_device)!, device => builder.Device(device));
+        }
+
+        if (result.GetValue(_diskLimit) is { } size)
+        {
+            builder.DiskLimit(size == "0" ? null : size);
+        }
     }
 
     // As in 'docker run', the value is the path of a file with the profile.

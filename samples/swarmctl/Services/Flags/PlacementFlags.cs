@@ -9,6 +9,14 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags that select the nodes for the tasks.</summary>
 internal sealed class PlacementFlags
 {
+    private const string ReservationKey = "engine.labels.swarm.ext.v1.reserved";
+
+    private readonly Option<string?> _reserved = Flag.Text(
+        "--on-reserved-nodes",
+        "Run only on the nodes that are reserved under this name (empty for unreserved nodes)",
+        "name"
+    );
+
     private readonly Option<PlacementPreference[]> _preference = Flag.Many<PlacementPreference>(
         "--placement-pref",
         "Spread tasks evenly over the values of a label, such as spread=node.labels.zone; repeat the flag to spread within each value",
@@ -65,7 +73,7 @@ internal sealed class PlacementFlags
     public IEnumerable<Option> Edits => [.. Constraint.Edits, _addedPreference, _removedPreference];
 
     /// <summary>Gets all flags of this class.</summary>
-    public IEnumerable<Symbol> All => [Constraint.Replace, _preference, _maxPerNode, _strategy, _rebalance];
+    public IEnumerable<Symbol> All => [Constraint.Replace, _preference, _maxPerNode, _strategy, _rebalance, _reserved];
 
     /// <summary>Changes the placement of a task as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -80,7 +88,18 @@ internal sealed class PlacementFlags
                 Cli.Require(constraints.Contains(removed), $"the service has no constraint '{removed}'. Its constraints: {existing}");
             }
 
+            // Replacing the constraints must not move the tasks off their reserved nodes.
+            string? reservation = constraints.Except(result.GetValue(Constraint.Remove) ?? []).FirstOrDefault(IsReservation);
             Constraint.Apply(result, constraints);
+            if (reservation is not null && !constraints.Any(IsReservation))
+            {
+                constraints.Add(reservation);
+            }
+        }
+
+        if (result.GetValue(_reserved) is { } name)
+        {
+            new ServiceBuilder(new ServiceSpec { Task = spec }).OnReservedNodes(name.Length > 0 ? name : null);
         }
 
         if (result.IsSet(_preference))
@@ -116,4 +135,6 @@ internal sealed class PlacementFlags
             service.Rebalance(rebalance == "auto" ? null : rebalance == "always");
         }
     }
+
+    private static bool IsReservation(string constraint) => constraint.StartsWith(ReservationKey, StringComparison.Ordinal);
 }

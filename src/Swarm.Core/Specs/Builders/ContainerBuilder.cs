@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Core;
@@ -31,7 +33,21 @@ public sealed partial class ContainerBuilder
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ContainerBuilder(ContainerSpec spec) => _spec = spec;
 
+    private bool AllowsTemplates { get; init; }
+
+    /// <summary>Sets options whose strings are templates, such as <c>{{.Task.Slot}}</c>. Everywhere else, strings are literal.</summary>
+    /// <param name="configure">Sets environment values, the host name and mounts.</param>
+    /// <remarks>Never pass untrusted input here: templates can read the task's secrets.</remarks>
+    /// <returns>This builder.</returns>
+    public ContainerBuilder WithTemplates(Action<ContainerBuilder> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        configure(new ContainerBuilder(_spec) { AllowsTemplates = true });
+        return this;
+    }
+
     /// <summary>Changes the message directly. Use this method for options that have no other method.</summary>
+    /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
     /// <param name="change">Changes the message in place.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Change(Action<ContainerSpec> change)
@@ -68,12 +84,12 @@ public sealed partial class ContainerBuilder
 
     /// <summary>Sets an environment variable.</summary>
     /// <param name="name">The name. Must not be empty.</param>
-    /// <param name="value">The value. It can contain templates such as <c>{{.Task.Slot}}</c>.</param>
+    /// <param name="value">The value. It is literal, except within <see cref="WithTemplates"/>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentException">The name is empty.</exception>
+    /// <exception cref="ArgumentException">The name is empty or contains '='.</exception>
     public ContainerBuilder Env(string name, string value)
     {
-        GenericWork.SetVariable(_spec.Env, name, value);
+        GenericWork.SetVariable(_spec.Env, name, ToTemplate(value));
         return this;
     }
 
@@ -164,9 +180,9 @@ public sealed partial class ContainerBuilder
     }
 
     /// <summary>Sets the host name.</summary>
-    /// <param name="name">The name. It can contain templates such as <c>web-{{.Task.Slot}}</c>.</param>
+    /// <param name="name">The name. It is literal, except within <see cref="WithTemplates"/>.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Hostname(string name) => Change(spec => spec.Hostname = name);
+    public ContainerBuilder Hostname(string name) => Change(spec => spec.Hostname = ToTemplate(name));
 
     /// <summary>Adds a name to the hosts file of the containers.</summary>
     /// <param name="name">The host name.</param>
@@ -319,6 +335,10 @@ public sealed partial class ContainerBuilder
 
     private ContainerBuilder Mount(Mount mount)
     {
+        mount.Source = ToTemplate(mount.Source);
+        mount.Target = ToTemplate(mount.Target);
+        ConvertToTemplates(mount.VolumeOptions?.Labels);
+        ConvertToTemplates(mount.VolumeOptions?.DriverConfig?.Options);
         Remove(_spec.Mounts, existing => existing.Target == mount.Target);
         _spec.Mounts.Add(mount);
         return this;
@@ -334,4 +354,14 @@ public sealed partial class ContainerBuilder
 
         return this;
     }
+
+    private void ConvertToTemplates(MapField<string, string>? values)
+    {
+        foreach ((string key, string value) in values?.ToArray() ?? [])
+        {
+            values![key] = ToTemplate(value);
+        }
+    }
+
+    private string ToTemplate(string text) => AllowsTemplates ? text : TaskTemplate.Escape(text);
 }

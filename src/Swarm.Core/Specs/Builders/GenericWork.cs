@@ -40,6 +40,12 @@ internal static class GenericWork
     public static void SetVariable(IList<string> variables, string name, string value)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
+        if (name.Contains('=', StringComparison.Ordinal))
+        {
+            // The rest of the name would become part of the value, and be expanded as a template.
+            throw new ArgumentException("An environment variable name cannot contain '='.", nameof(name));
+        }
+
         string start = name + "=";
         for (int i = variables.Count - 1; i >= 0; i--)
         {

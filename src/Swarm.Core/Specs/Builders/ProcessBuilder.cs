@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -19,7 +20,21 @@ public sealed class ProcessBuilder
         _task = task;
     }
 
+    private bool AllowsTemplates { get; init; }
+
+    /// <summary>Sets options whose strings are templates, such as <c>{{.Task.Slot}}</c>. Everywhere else, strings are literal.</summary>
+    /// <param name="configure">Sets environment values and the working directory.</param>
+    /// <remarks>Never pass untrusted input here: templates can read the task's secrets.</remarks>
+    /// <returns>This builder.</returns>
+    public ProcessBuilder WithTemplates(Action<ProcessBuilder> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        configure(new ProcessBuilder(_spec, _task) { AllowsTemplates = true });
+        return this;
+    }
+
     /// <summary>Changes the message directly. Use this method for options that have no other method.</summary>
+    /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
     /// <param name="change">Changes the message in place.</param>
     /// <returns>This builder.</returns>
     public ProcessBuilder Change(Action<ProcessSpec> change)
@@ -43,19 +58,19 @@ public sealed class ProcessBuilder
 
     /// <summary>Sets an environment variable.</summary>
     /// <param name="name">The name. Must not be empty.</param>
-    /// <param name="value">The value. It can contain templates such as <c>{{.Task.Slot}}</c>.</param>
+    /// <param name="value">The value. It is literal, except within <see cref="WithTemplates"/>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentException">The name is empty.</exception>
+    /// <exception cref="ArgumentException">The name is empty or contains '='.</exception>
     public ProcessBuilder Env(string name, string value)
     {
-        GenericWork.SetVariable(_spec.Env, name, value);
+        GenericWork.SetVariable(_spec.Env, name, ToTemplate(value));
         return this;
     }
 
     /// <summary>Sets the working directory.</summary>
     /// <param name="path">An absolute path. By default, each task has its own directory.</param>
     /// <returns>This builder.</returns>
-    public ProcessBuilder Directory(string path) => Change(spec => spec.Dir = path);
+    public ProcessBuilder Directory(string path) => Change(spec => spec.Dir = ToTemplate(path));
 
     /// <summary>Sets the user of the process.</summary>
     /// <param name="user">USER or USER:GROUP, as names or numbers. The node can have a default.</param>
@@ -106,4 +121,6 @@ public sealed class ProcessBuilder
         GenericWork.AddReference(_task, ResourceType.Volume, name);
         return this;
     }
+
+    private string ToTemplate(string text) => AllowsTemplates ? text : TaskTemplate.Escape(text);
 }

@@ -16,6 +16,25 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
+    /// <summary>Runs tasks only on the nodes that are reserved under a name. Those nodes run no other tasks.</summary>
+    /// <param name="name">Up to 63 letters, digits, '-' and '_'. Null restores the default: only unreserved nodes.</param>
+    /// <returns>This builder.</returns>
+    /// <remarks>Reserve a node with its <c>Placement.ReservedFor</c> option, or the node label <c>swarm.ext.v1.reserved</c>.</remarks>
+    /// <exception cref="SwarmException">InvalidArgument: the name is invalid.</exception>
+    public ServiceBuilder OnReservedNodes(string? name)
+    {
+        LabelValues.Require(
+            name is null || ReservedNodes.IsName(name),
+            $"invalid node reservation \"{name}\": use up to 63 letters, digits, '-' and '_'"
+        );
+        foreach (string old in RequiredPlacement.Constraints.Where(static c => ReservedNodes.FromConstraint(c) is not null).ToArray())
+        {
+            RequiredPlacement.Constraints.Remove(old);
+        }
+
+        return name is null ? this : Constraint($"{ReservedNodes.Key}=={name}");
+    }
+
     /// <summary>Distributes the tasks evenly over the values of a label. A second call distributes the tasks within each value.</summary>
     /// <param name="label">The label of a node or of its engine, for example <c>node.labels.zone</c>.</param>
     /// <returns>This builder.</returns>

@@ -76,6 +76,7 @@ public sealed partial class ServiceBuilder
     {
         ServiceSpec spec = _spec.Clone();
         SpecValidator.Validate(spec, acceptNames: true);
+        NodeCapabilities.AddConstraints(spec);
         return spec;
     }
 

@@ -44,6 +44,7 @@ internal static class ServiceSpecValidator
         Label(SpecRules.LatestVersionLabel, () => LatestVersions.Validate(spec.Annotations));
         Label(SpecRules.RebalanceLabel, () => RebalanceLabels.Validate(spec.Annotations));
         Label(SpecRules.DataLabel, () => LocalVolumes.Validate(spec.Annotations));
+        Label(SpecRules.ContainerLabel, () => ContainerSettings.Validate(spec.Task?.Container));
         Label(SpecRules.CanaryLabel, () => Canaries.Validate(spec));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.BatchJobLabel, () => BatchJobRuns.Validate(spec));

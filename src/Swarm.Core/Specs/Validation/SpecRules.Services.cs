@@ -25,6 +25,9 @@ public static partial class SpecRules
     /// <summary>The labels for the placement strategy and the priority have valid values. Arguments: the error.</summary>
     public static readonly SpecRule PlacementLabel = new("placement-label", InvalidArgument, "{0}");
 
+    /// <summary>The container labels for the runtime, privileged mode, devices and disk limit are valid. Arguments: the error.</summary>
+    public static readonly SpecRule ContainerLabel = new("container-label", InvalidArgument, "{0}");
+
     /// <summary>The label for the time before a task is stopped has a valid value. Arguments: the error.</summary>
     public static readonly SpecRule StopDelayLabel = new("stop-delay-label", InvalidArgument, "{0}");
 

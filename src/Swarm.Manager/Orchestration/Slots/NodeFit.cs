@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 
@@ -28,6 +29,11 @@ internal static class NodeFit
 
     private static bool MeetsAll(TaskSpec? spec, Node node, Func<ConstraintExpression, Node, bool> isMet)
     {
+        if (ReservedNodes.Excludes(node, spec))
+        {
+            return false;
+        }
+
         if (spec?.Placement is not { } placement)
         {
             return true;

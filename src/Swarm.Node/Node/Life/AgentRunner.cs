@@ -316,6 +316,11 @@ internal sealed class AgentRunner(
             options.EngineLabels[key] = value;
         }
 
+        if (context.Options.Placement.ReservedFor is { Length: > 0 } reservation)
+        {
+            options.EngineLabels[ReservedNodes.Label] = reservation;
+        }
+
         if (context.Options.Placement.Rebalance == RebalanceMode.Never)
         {
             options.EngineLabels[RebalanceLabels.Engine] = RebalanceLabels.Never;

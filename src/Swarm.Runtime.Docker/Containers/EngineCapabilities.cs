@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker.Containers;
+
+/// <summary>Tracks what the engine can enforce and the node allows, and applies those settings to containers. Thread-safe.</summary>
+internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAccess access)
+{
+    private const string QuotaProbe = "swarm-quota-check";
+
+    private volatile Snapshot? _current;
+
+    /// <summary>Reads the engine's information, and returns the capabilities to advertise.</summary>
+    public async Task<IReadOnlyList<string>> UpdateAsync(SystemInfoResponse info, CancellationToken stop)
+    {
+        string storage = $"{info.ID} {info.Driver} {info.DockerRootDir}";
+        bool? hasQuotas = _current is { HasQuotas: { } known } last && last.Storage == storage ? known : await HasQuotasAsync(info, stop);
+        (string Name, bool IsAvailable)[] all =
+        [
+            (NodeCapabilities.MemoryLimit, info.MemoryLimit && info.SwapLimit),
+            (NodeCapabilities.CpuLimit, info.CPUCfsQuota),
+            (NodeCapabilities.PidsLimit, info.PidsLimit),
+            (NodeCapabilities.DiskLimit, hasQuotas == true),
+            (NodeCapabilities.Privileged, options.AllowPrivileged),
+            .. options.AllowedRuntimes.Select(name => (NodeCapabilities.Runtime(name), info.Runtimes?.ContainsKey(name) == true)),
+            .. options.AllowedDevices.Select(static path => (NodeCapabilities.Device(path), true)),
+        ];
+        string[] names = [.. all.Where(static c => c.IsAvailable).Select(static c => c.Name)];
+        _current = new Snapshot(names, storage, hasQuotas, CountsImage: info.Driver == "btrfs");
+        return names;
+    }
+
+    /// <summary>Rechecks the task's requirements, and applies its runtime, privileged mode, devices and swap limit.</summary>
+    /// <exception cref="TaskControllerException">A setting is invalid, not allowed, or not enforceable.</exception>
+    public async Task ApplyAsync(ClusterTask task, HostConfig host, CancellationToken stop)
+    {
+        foreach (string name in GetRequired(task))
+        {
+            IReadOnlyList<string> available = _current?.Names ?? await UpdateAsync(await GetInfoAsync(stop), stop);
+            if (!available.Contains(name))
+            {
+                throw new TaskControllerException("this node cannot run the task: " + NodeCapabilities.DescribeMissing(name));
+            }
+        }
+
+        if (ContainerSettings.GetRuntime(task.Spec.Container) is { } runtime)
+        {
+            host.Runtime = runtime;
+        }
+
+        host.Privileged = ContainerSettings.IsPrivileged(task.Spec.Container);
+        foreach (SharedDevice device in ContainerSettings.GetDevices(task.Spec.Container))
+        {
+            host.Devices ??= [];
+            host.Devices.Add(
+                new DeviceMapping
+                {
+                    PathOnHost = device.Source,
+                    PathInContainer = device.Target,
+                    CgroupPermissions = device.Permissions,
+                }
+            );
+        }
+
+        // By default, the engine allows as much swap again as memory.
+        if (TaskSettings.IsStandalone(task) && task.Spec.Resources is { Limits.MemoryBytes: > 0, SwapBytes: null })
+        {
+            host.MemorySwap = host.Memory;
+        }
+    }
+
+    /// <summary>Applies the disk limit. Call it after <see cref="ApplyAsync"/>, once the image is on the node.</summary>
+    /// <exception cref="TaskControllerException">An image volume would bypass an explicit limit.</exception>
+    public async Task LimitDiskAsync(ClusterTask task, ContainerPlan plan, CancellationToken stop)
+    {
+        Snapshot? engine = _current;
+        long? requested = ContainerSettings.GetDiskLimit(task.Spec.Container);
+        long bytes = requested ?? (TaskSettings.IsStandalone(task) && engine?.HasQuotas == true ? options.SandboxDiskLimitBytes : 0);
+        if (bytes == 0)
+        {
+            return;
+        }
+
+        HostConfig host = plan.Create.HostConfig!;
+        ImageInspectResponse image = await access.CallAsync<ImageInspectResponse>(
+            (client, token) => client.Images.InspectImageAsync(plan.Image.Familiar, token),
+            stop
+        );
+        if (requested is not null && image.Config?.Volumes?.Keys.FirstOrDefault(path => !IsMounted(host, path)) is { } volume)
+        {
+            throw new TaskControllerException(
+                $"the image declares the volume {volume}, which would bypass the disk limit. "
+                    + "Mount a tmpfs there to bound it, or a volume to exempt it"
+            );
+        }
+
+        bytes += engine?.CountsImage == true ? image.Size : 0;
+        string size = bytes.ToString(CultureInfo.InvariantCulture);
+        host.StorageOpt = new Dictionary<string, string>(StringComparer.Ordinal) { ["size"] = size };
+    }
+
+    private static bool IsMounted(HostConfig host, string path) =>
+        host.Mounts?.Any(mount => mount.Target?.TrimEnd('/') == path.TrimEnd('/')) == true;
+
+    private static string[] GetRequired(ClusterTask task)
+    {
+        try
+        {
+            IEnumerable<string> limits = TaskSettings.IsStandalone(task) ? NodeCapabilities.ForLimits(task.Spec) : [];
+            return [.. NodeCapabilities.ForContainer(task.Spec.Container), .. limits];
+        }
+        catch (SwarmException e)
+        {
+            throw new TaskControllerException(e.Message, e);
+        }
+    }
+
+    private Task<SystemInfoResponse> GetInfoAsync(CancellationToken stop) =>
+        access.CallAsync<SystemInfoResponse>(static (client, token) => client.System.GetSystemInfoAsync(token), stop);
+
+    // Returns null if the engine cannot tell right now.
+    private async Task<bool?> HasQuotasAsync(SystemInfoResponse info, CancellationToken stop)
+    {
+        // The containerd image store, which reports a driver type, accepts a size and silently ignores it.
+        IList<string[]> status = info.DriverStatus ?? [];
+        if (status.Any(static row => row is ["driver-type", ..]) || info.SecurityOptions?.Contains("name=rootless") == true)
+        {
+            return false;
+        }
+
+        if (info.Driver != "overlay2" || !status.Any(static row => row is ["Backing Filesystem", "xfs"]))
+        {
+            return info.Driver is "btrfs" or "zfs";
+        }
+
+        // The engine does not report whether XFS has project quotas. A sized volume needs them too, and needs no image.
+        var probe = new VolumesCreateParameters
+        {
+            Name = QuotaProbe,
+            DriverOpts = new Dictionary<string, string>(StringComparer.Ordinal) { ["size"] = "16m" },
+        };
+        try
+        {
+            await access.CallAsync<VolumeResponse>((client, token) => client.Volumes.CreateAsync(probe, token), stop);
+            await access.CallAsync(static (client, token) => client.Volumes.RemoveAsync(QuotaProbe, force: true, token), stop);
+            return true;
+        }
+        catch (DockerApiException e)
+        {
+            return EngineTexts.HasNoQuotas(EngineAccess.GetMessage(e)) ? false : null;
+        }
+    }
+
+    // CountsImage: the quota includes the image's own files.
+    private sealed record Snapshot(string[] Names, string Storage, bool? HasQuotas, bool CountsImage);
+}
