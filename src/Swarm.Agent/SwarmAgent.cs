@@ -37,6 +37,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly ITaskStateStore _store;
     private readonly ExecutorSet _executors;
     private readonly AgentNetworks _networks;
+    private readonly ClusterAddressReader _addresses;
     private readonly StateWriter _writer;
     private readonly TaskSet _tasks;
     private readonly StatusReporter _reporter;
@@ -104,6 +105,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _observer = observer ?? new NoObserver();
 
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
+        _addresses = new ClusterAddressReader(_mailbox, options.RpcTimeout);
         _dependencies = CreateDependencies(options);
         _volumes = CreateVolumes(options, mailboxes);
         MonitoredExecutor[] monitored = [.. executors.Select(executor => new MonitoredExecutor(executor, _mailbox.Time, _logger))];
@@ -339,6 +341,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private NodeDependencies CreateDependencies(SwarmAgentOptions options) =>
         new((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes.GetPath(id))
         {
+            ReadNodeAddresses = _addresses.ReadAsync,
             WhenVolumesAvailable = (task, token) => _volumes.WaitAsync(task, token),
         };
 
@@ -432,6 +435,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         public void OnOpened(SessionConnection connection, string manager)
         {
+            agent._addresses.Session = connection;
             agent._reporter.SessionOpened(connection);
             agent._volumes.SessionOpened(connection);
             agent._observer.OnSessionOpened(connection.SessionId, manager);

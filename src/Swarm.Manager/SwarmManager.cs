@@ -553,6 +553,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Mailbox mailbox = manager.CreateMailbox("networks");
         var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, mailbox, logger);
         manager.Parts.Add(networks);
+        manager.OwnServices.Add(Ext.ClusterAddresses.BindService(new ClusterAddressesService(Writer)));
         manager.LeaderServices.Add(networks.Bind());
         manager.LeaderServices.Add(Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox)));
         manager.LeaderServices.Add(

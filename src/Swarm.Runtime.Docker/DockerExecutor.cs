@@ -9,6 +9,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
@@ -82,6 +83,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         )
         {
             Logger = _logger,
+            Egress = new EgressNetworks(access, networks, () => _nodeIds, id => IsKnown(id, []), clock, _logger),
             BootId = access.Endpoint.Scheme == "unix" ? options.BootId ?? ReadBootId() : "",
             EndFormerWorkAsync = EndFormerWorkAsync,
             OnControllerClosed = OnControllerClosed,
@@ -146,6 +148,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             description.Engine.Labels[NetworkDrivers.ProblemLabel] = problem;
         }
 
+        description.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.NoNetwork)] = "true";
+        if (await _services.Egress.IsSupportedAsync(cancellationToken))
+        {
+            description.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.Egress)] = "true";
+        }
+
         if (_isFull)
         {
             description.Engine.Labels[NodeProblems.Label] = EngineDisk.Problem;
@@ -206,6 +214,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             _services.Ended.Add(task.Id);
         }
 
+        _services.Egress.Track(task, dependencies);
         return new DockerTaskController(task, dependencies, _services);
     }
 
@@ -243,6 +252,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
         _disposed = true;
         await _services.NetworkSync.DisposeAsync();
+        await _services.Egress.DisposeAsync();
         await _services.Events.DisposeAsync();
         await _services.Ended.DisposeAsync();
         _services.Networks.Dispose();
@@ -338,6 +348,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 DeleteOldFiles(nodeId, known);
             }
 
+            await _services.Egress.SweepAsync(cancellationToken);
             lock (_lock)
             {
                 _toReconcile = ReferenceEquals(_toReconcile, known) ? null : _toReconcile;

@@ -5,6 +5,7 @@ using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
@@ -28,6 +29,9 @@ internal sealed record DockerServices(
 {
     // Timers support at most 49 days.
     internal static readonly TimeSpan MaxGrace = TimeSpan.FromDays(40);
+
+    /// <summary>Enforces egress policies.</summary>
+    public required EgressNetworks Egress { get; init; }
 
     /// <summary>Receives errors.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Internal;
@@ -32,4 +33,11 @@ public interface ITaskDependencies
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     ITaskNetworks Networks => NoTaskNetworks.Instance;
+
+    /// <summary>Asks a manager for the public addresses of all nodes. Default: none, for an executor outside a cluster.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="TaskControllerException">Temporary: no manager is reachable. Fatal: the manager does not support this.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult<IReadOnlyList<IPAddress>>([]);
 }

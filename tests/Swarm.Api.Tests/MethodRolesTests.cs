@@ -41,7 +41,7 @@ public sealed class MethodRolesTests
         {
             ("CA", "GetRootCACertificate") or ("Peer", "Capabilities") => Everyone,
             ("NodeCA" or "Formation", _) => Joining,
-            ("Gateways", "Follow") => Nodes,
+            ("Gateways", "Follow") or ("ClusterAddresses", "List") => Nodes,
             ("TaskStreams", "Listen" or "Serve") => Nodes,
             ("TaskStreams", "Relay") => AllowedCallers.Manager,
             ("BroadcastRelay", _) => Writers,

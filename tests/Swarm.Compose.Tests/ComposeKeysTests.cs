@@ -149,7 +149,7 @@ public sealed class ComposeKeysTests
     {
         switch (expected)
         {
-            case ServiceSpec service when example.StartsWith("networks:", StringComparison.Ordinal):
+            case ServiceSpec service when example.StartsWith("networks:", StringComparison.Ordinal) || example == "network_mode: none":
                 service.Task.Networks.Clear();
                 break;
             case SecretSpec secret when HasSource(example):

@@ -243,7 +243,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
 
         if (tasks.FirstOrDefault(t => t.Networks.Any(n => n.NetworkId == networkId && HasAddress(n, address))) is { } task)
         {
-            return new AddressHolder(task.Id, IsAttachment: task.ServiceId.Length == 0);
+            return new AddressHolder(task.Id, IsAttachment: task is { ServiceId: "", IsStandalone: false });
         }
 
         return null;

@@ -27,7 +27,9 @@ internal sealed class UnusedAttachments(TimeSpan grace)
     {
         HashSet<string> unused =
         [
-            .. tasks.Where(t => t.ServiceId.Length == 0 && !used.Contains(t.Id) && !_released.Contains(t.Id)).Select(static t => t.Id),
+            .. tasks
+                .Where(t => t is { ServiceId: "", IsStandalone: false } && !used.Contains(t.Id) && !_released.Contains(t.Id))
+                .Select(static t => t.Id),
         ];
         foreach (string known in _unusedSince.Keys.Where(id => !unused.Contains(id)).ToArray())
         {

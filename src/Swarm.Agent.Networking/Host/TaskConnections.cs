@@ -37,10 +37,13 @@ internal sealed class TaskConnections(
     public async Task<TaskNamespace> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         LocalTask local = LocalTask.Create(task, namespaces.GetName(task.Id))!;
+
+        // An internal task's rules depend on its entry in the network stream, and must exist before it starts.
+        string? awaitedTask = task.Networks.Any(static n => n.Network is { Spec.Internal: true }) ? task.Id : null;
         foreach (LocalTaskNetwork network in local.Networks)
         {
             // The routes in the namespace follow the address of the balancer.
-            await containers.GetNetworkAsync(network.Id, taskId: null, cancellationToken);
+            await containers.GetNetworkAsync(network.Id, awaitedTask, cancellationToken);
         }
 
         try

@@ -234,6 +234,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     {
         var endpoints = new List<OverlayEndpoint>();
         var connected = new HashSet<IPAddress>();
+        HashSet<string> internalTasks = [.. Tasks.Where(static t => t.Task.IsInternal).Select(static t => t.Task.Id)];
         foreach (OverlayEndpoint endpoint in Endpoints)
         {
             // If a task has ended but its link still exists, its address can already belong to another task.
@@ -241,7 +242,14 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             if (addresses.Length > 0)
             {
                 string service = _localTasks.GetValueOrDefault(endpoint.Name, "");
-                endpoints.Add(endpoint with { Addresses = addresses, Group = _stacks.GetValueOrDefault(service, "") });
+                endpoints.Add(
+                    endpoint with
+                    {
+                        Addresses = addresses,
+                        Group = _stacks.GetValueOrDefault(service, ""),
+                        IsInternal = internalTasks.Contains(endpoint.Name),
+                    }
+                );
             }
         }
 

@@ -24,7 +24,7 @@ internal static class NetworkConverter
             return networks.Entries;
         }
 
-        if (ProcessConverter.IsProcess(service))
+        if (ProcessConverter.IsProcess(service) || HasNoNetwork(service))
         {
             return [];
         }
@@ -62,6 +62,11 @@ internal static class NetworkConverter
             string[] aliases = [.. options.Texts("aliases")];
             new ServiceBuilder(spec).Network(name, _withoutNames.Contains(name) ? aliases : [.. aliases, key]);
             StackNames.AddAll(spec.Task.Networks[^1].DriverAttachmentOpts, options.Map("driver_opts"));
+        }
+
+        if (HasNoNetwork(service))
+        {
+            new ServiceBuilder(spec).Network(EgressPolicy.NoneText);
         }
     }
 
@@ -102,4 +107,6 @@ internal static class NetworkConverter
 
         return spec;
     }
+
+    private static bool HasNoNetwork(ComposeMap service) => service.Text("network_mode") == EgressPolicy.NoneText;
 }

@@ -35,6 +35,7 @@ internal static class ServiceConverter
         {
             spec.Annotations.Labels[StackLabels.Image] = service.Text("image");
             ContainerConverter.Apply(service, names, scope, spec);
+            EgressPolicy.ConvertNoneNetwork(spec.Task);
             spec.Task.LogDriver = service.Map("logging") is { } log ? StackNames.ToDriver(log.Text("driver"), log.Map("options")) : null;
         }
 

@@ -38,7 +38,6 @@ internal static class IgnoredKeys
         ["mem_swappiness"] = Limits,
         ["memswap_limit"] = Limits,
         ["models"] = NodeOnly,
-        ["network_mode"] = "use networks. For the network of the node, add an external network with the name host",
         ["oom_kill_disable"] = Limits,
         ["pid"] = NodeOnly,
         ["platform"] = "use deploy.placement.constraints, such as node.platform.arch==x86_64",

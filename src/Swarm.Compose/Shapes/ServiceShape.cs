@@ -121,6 +121,10 @@ internal static class ServiceShape
                 ["config"] = Shapes.Text,
             }
         ),
+        ["network_mode"] = static (node, scope) =>
+            node is ComposeScalar { Text: "none" }
+                ? node
+                : Shapes.Ignored("use networks. For the network of the node, add an external network with the name host")(node, scope),
         ["networks"] = static (node, scope) => ReadNames(node, _network, scope),
         ["ports"] = PortShape.List,
         ["volumes"] = MountShape.List,

@@ -196,6 +196,12 @@ internal static class ControlRules
         "the service uses network {0} twice: use each network only once"
     );
 
+    public static readonly SpecRule NetworkInternalPort = new(
+        "network-internal-port",
+        InvalidArgument,
+        "a container whose networks are all internal cannot publish a port in host mode: use ingress mode, or add another network"
+    );
+
     public static readonly SpecRule NetworkHost = new(
         "network-host",
         InvalidArgument,

@@ -16,6 +16,12 @@ internal static class ServiceReferences
     public static SpecRequest ResolveNetworks(IStoreReader state, SpecRequest change)
     {
         ServiceSpec spec = change.Spec;
+        if (spec.Task.Networks is [{ Target: EgressPolicy.NoneText }])
+        {
+            spec = spec.Clone();
+            EgressPolicy.ConvertNoneNetwork(spec.Task);
+        }
+
         NetworkAttachmentConfig[] resolved = [.. spec.Task.Networks.Select(n => WithId(state, n))];
         if (!resolved.SequenceEqual(spec.Task.Networks))
         {
@@ -44,6 +50,12 @@ internal static class ServiceReferences
         Network? host = Array.Find(networks, static n => n.GetDriver() == NetworkObjects.Host);
         bool usesOthers = networks.Length > 1 || NetworkUsers.NeedsIngress(change.Spec.Endpoint);
         violations.Require(ControlRules.NetworkHost, host is null || !usesOthers, host?.Spec?.Annotations?.Name);
+
+        // An engine either ignores such a port, or connects the container to the outside in order to publish it.
+        bool isInternal =
+            change.Spec.Task?.Container is not null && networks.Length > 0 && networks.All(static n => n.Spec?.Internal == true);
+        bool hasHostPort = change.Spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) == true;
+        violations.Require(ControlRules.NetworkInternalPort, !isInternal || !hasHostPort);
 
 #pragma warning disable CS0612 // Old clients still send networks here.
         foreach (NetworkAttachmentConfig attachment in change.Spec.Networks)

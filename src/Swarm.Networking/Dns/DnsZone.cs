@@ -45,6 +45,9 @@ public sealed class DnsZone
     /// </summary>
     public uint TimeToLive { get; init; } = 5;
 
+    /// <summary>Whether unknown names are reported as nonexistent. Forwarding them would let a task send data to the outside.</summary>
+    internal bool IsClosed { get; init; }
+
     /// <summary>Writes the response to a query.</summary>
     /// <param name="query">The message with the query. It can contain any bytes.</param>
     /// <param name="response">The buffer for the response, at least <see cref="MinResponseBytes"/>.</param>
@@ -99,7 +102,7 @@ public sealed class DnsZone
         {
             length = responseWriter.Write(addresses, TimeToLive, rotation);
         }
-        else if (isInDomain)
+        else if (isInDomain || IsClosed)
         {
             length = responseWriter.Write(DnsResponseCode.NameError, DnsFlags.Authoritative);
         }

@@ -28,6 +28,12 @@ public sealed record OverlayEndpoint(string Name, string Namespace, IReadOnlyLis
     public bool IsDefaultRoute { get; init; }
 
     /// <summary>
+    /// Whether the task is cut off from the outside. It can answer connections to published ports, but cannot open any through the host or
+    /// on the network that has its default route, and its DNS queries are not forwarded. Default: false.
+    /// </summary>
+    public bool IsInternal { get; init; }
+
+    /// <summary>
     /// Whether another program connects the task, for example a container engine. The link is then created in the namespace of the host.
     /// The other program moves it into the namespace of the task, enables it, and sets its addresses and routes. It must not change the
     /// <see cref="LinkAddress"/>. Default: false.

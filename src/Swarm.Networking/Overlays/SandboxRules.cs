@@ -39,6 +39,7 @@ internal static class SandboxRules
                 .. balance,
                 .. drop,
                 .. sources,
+                .. ConfineInternalTasks(network, balancer),
             ];
             yield return new RulesEntry(family == AddressFamily.InterNetworkV6, rules);
             foreach (KernelEntry entry in hasIpvs ? PublishedPortForwarding.BalanceWithIpvs(network, family, host) : [])
@@ -73,6 +74,29 @@ internal static class SandboxRules
         {
             Destination = SingleAddress(address),
         };
+
+    private static IEnumerable<PacketRule> ConfineInternalTasks(OverlayNetwork network, IPAddress balancer)
+    {
+        if (!network.IsLinkedToHost || !network.Endpoints.Any(static e => e.IsInternal))
+        {
+            yield break;
+        }
+
+        var arriving = new PacketRule(PacketHook.MarkArriving, new PacketAction.Drop()) { In = OverlayPlan.Bridge, IsNew = true };
+        PacketRule leaving = arriving with { Hook = PacketHook.Forward, Out = OverlayPlan.UplinkOf(network) };
+        foreach (OverlayEndpoint endpoint in network.Endpoints.Where(static e => e.IsInternal))
+        {
+            PacketRule rule = endpoint.IsDefaultRoute ? arriving : leaving;
+            foreach (IPAddress address in endpoint.Addresses.Where(a => a.AddressFamily == balancer.AddressFamily))
+            {
+                yield return rule with { Source = SingleAddress(address) };
+            }
+        }
+
+        // Without any privileges, a task can also send from its address in another network.
+        yield return leaving with { Action = new PacketAction.Accept(), Source = network.SubnetOf(balancer) };
+        yield return leaving;
+    }
 
     // Packets to such a server arrive here only if the task has a route to it through the balancer.
     private static IEnumerable<PacketRule> CaptureDns(OverlayNetwork network, IPAddress balancer) =>

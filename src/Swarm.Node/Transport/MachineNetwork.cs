@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
@@ -39,6 +40,20 @@ internal sealed class MachineNetwork
     /// </summary>
     public static MachineNetwork For(INodeTransport transport) =>
         transport is InMemoryNodeTransport ? new() { HasAddress = static _ => true, WatchAddresses = static _ => static () => { } } : new();
+
+    /// <summary>Lists this machine's public addresses, separated by commas.</summary>
+    public string ListPublic()
+    {
+        try
+        {
+            return string.Join(',', PublicAddresses.Filter(GetAddresses()).Take(PublicAddresses.MaxReported));
+        }
+        catch (NetworkInformationException)
+        {
+            // Some hosting platforms hide their interfaces. The managers still know the address that the node connects from.
+            return "";
+        }
+    }
 
     private static Action? WatchNetworkChanges(Action changed)
     {

@@ -21,6 +21,8 @@ internal static class EngineTexts
 
     public static bool IsTlsRequired(string error) => error.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase);
 
+    public static bool IsPoolOverlap(string error) => error.Contains("overlap", StringComparison.OrdinalIgnoreCase);
+
     public static bool NamesDriver(string error, string driver) => error.Contains(driver, StringComparison.Ordinal);
 
     public static bool IsPluginMissing(string error, string driver) =>

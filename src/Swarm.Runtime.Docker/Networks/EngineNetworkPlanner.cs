@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
+using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
@@ -45,7 +46,7 @@ internal static class EngineNetworkPlanner
 
         // Users of the engine can have a network with the same name. Tasks do not need the name, so they use a second one. Engines cannot
         // rename it. So users get another network as soon as the name is free, and both belong to the same network of the cluster.
-        string second = $"{network.Name}-{network.Driver}";
+        string second = $"{network.Name}-{(network.Definition is null ? network.Driver : nodeId)}";
         bool isRenamed = false;
         foreach (string name in (string[])[network.Name, second])
         {
@@ -56,13 +57,13 @@ internal static class EngineNetworkPlanner
 
             NetworkResponse other = existing.FirstOrDefault(e => e.Name == name);
 
-            // The node has another id in each cluster, but its driver always has the same name. Users have networks with the drivers of the
-            // engine, too.
+            // The node has another id in each cluster, but its driver always has the same name. Users and other clusters also use the
+            // engine's built-in drivers.
             bool isOfNode =
                 other is not null
                 && (
                     IsOwn(other, nodeId)
-                    || (other.Driver == network.Driver && (network.Definition is null || LabelOf(other, ContainerLabels.Owner) is not null))
+                    || (other.Driver == network.Driver && (network.Definition is null || LabelOf(other, IdLabel) == network.Id))
                 );
             if (other is null || (isOfNode && !inUse.Contains(other.ID)))
             {
@@ -70,6 +71,12 @@ internal static class EngineNetworkPlanner
                 if (network.Definition is { } definition)
                 {
                     LocalNetworks.Complete(create, definition, existing);
+                }
+                else if (FindOverlapping(create, existing).Any(e => IsOfAnotherNode(e, network.Driver)))
+                {
+                    // Clusters pick the same subnets by default. Overlays have separate namespaces, so only the engine's allocator objects.
+                    create.IPAM.Driver = network.Driver;
+                    create.IPAM.Options = network.Options.ToDictionary(StringComparer.Ordinal);
                 }
 
                 if (isRenamed)
@@ -129,11 +136,21 @@ internal static class EngineNetworkPlanner
         return name.Length == 0 || name == network.Name || LabelOf(network, RenamedLabel) is not null;
     }
 
+    public static IEnumerable<IPNetwork> GetSubnets(IPAM ipam) =>
+        (ipam?.Config ?? []).Where(static c => IPNetwork.TryParse(c.Subnet, out _)).Select(static c => IPNetwork.Parse(c.Subnet));
+
+    /// <summary>Finds the networks that share addresses with a new one.</summary>
+    public static IEnumerable<NetworkResponse> FindOverlapping(NetworksCreateParameters create, IEnumerable<NetworkResponse> existing) =>
+        existing.Where(e => !e.ConfigOnly && GetSubnets(e.IPAM).Any(taken => GetSubnets(create.IPAM).Any(s => IpRanges.Overlap(s, taken))));
+
+    private static bool IsOfAnotherNode(NetworkResponse network, string driver) =>
+        network.Driver != driver && network.Driver?.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal) == true;
+
     // Users select a network by its name. Their containers have no addresses yet. The driver of the node assigns them, so the engine accepts
     // two networks with the same addresses.
     private static bool NeedsName(ContainerNetwork network) => network is { IsAttachable: true, Addresses.Count: 0 };
 
-    private static string? LabelOf(NetworkResponse network, string label) =>
+    public static string? LabelOf(NetworkResponse network, string label) =>
         network.Labels is { } labels && labels.TryGetValue(label, out string value) ? value : null;
 
     private static NetworksCreateParameters CreateParameters(ContainerNetwork network, string name, string nodeId, string settings) =>

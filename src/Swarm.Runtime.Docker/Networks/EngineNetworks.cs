@@ -286,7 +286,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
                 existing.Remove(outdated);
             }
 
-            existing.Add(await CreateAsync(network, create, cancellationToken));
+            existing.Add(await CreateAsync(network, create, existing, cancellationToken));
             if (plan.Name != network.Name)
             {
                 DockerLog.NetworkRenamed(logger, network.Name, plan.Name);
@@ -313,6 +313,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     private async Task<NetworkResponse> CreateAsync(
         ContainerNetwork network,
         NetworksCreateParameters create,
+        List<NetworkResponse> existing,
         CancellationToken cancellationToken
     )
     {
@@ -335,6 +336,13 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             string help = EngineTexts.IsPluginMissing(reason, network.Driver)
                 ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)."
                 : "";
+            if (EngineTexts.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other)
+            {
+                help =
+                    $". The Docker network {other.Name} already uses {string.Join(", ", EngineNetworkPlanner.GetSubnets(other.IPAM))}. "
+                    + $"Give {network.Name} another subnet, or run 'docker network rm {other.Name}' if that network is no longer needed.";
+            }
+
             throw new TaskControllerException(
                 $"the Docker Engine cannot create the network {network.Name}: {reason.TrimEnd('.')}{help}",
                 e

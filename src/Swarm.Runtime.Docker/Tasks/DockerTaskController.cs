@@ -68,6 +68,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
                 IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
                 ContainerNetworks.Put(joins, lease.Networks, plan.Create);
+                await services.Egress.PrepareAsync(_task, plan.Create, stop);
                 await _container.CreateAsync(plan.Create, stop);
                 await ConnectAsync(joins, stop);
             },
@@ -97,6 +98,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                     // Somebody may have removed a network of the engine since the container was created.
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
+                    await services.Egress.EnforceAsync(_task, dependencies, stop);
                     _hasStartedContainer = true;
                     await _container.StartAsync(stop);
                 }
@@ -192,6 +194,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     await services.Networks.RemoveUnusedAsync(_task.NodeId, driver: "", new Dictionary<string, string>(), stop);
                 }
 
+                await services.Egress.RemoveAsync(_task, stop);
                 services.Files.Delete(_task.NodeId, _task.Id);
                 services.OnTaskRemoved(_task.Id);
                 services.NetworkSync.Request();

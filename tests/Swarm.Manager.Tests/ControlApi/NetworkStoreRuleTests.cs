@@ -330,6 +330,37 @@ public sealed class NetworkStoreRuleTests
         await ControlRules.NetworkHost.RejectsAsync(() => harness.CreateServiceAsync(published));
     }
 
+    [Fact]
+    public Task NetworkInternalPort_Accepted() => PublishOnHostAsync("inner", "back");
+
+    [Fact]
+    public async Task NetworkInternalPort_Rejected() =>
+        await ControlRules.NetworkInternalPort.RejectsAsync(() => PublishOnHostAsync("inner"));
+
+    [Fact]
+    public async Task CreateService_NetworkNone_BecomesALabelAndAConstraint()
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+
+        TaskSpec task = (await harness.CreateServiceAsync(OnNetworks("none"))).Spec.Task;
+
+        Assert.Empty(task.Networks);
+        Assert.Equal("none", task.Container.Labels["swarm.ext.v1.egress"]);
+        Assert.Contains("engine.labels.swarm.ext.v1.can.no-network==true", task.Placement.Constraints);
+    }
+
+    private static async Task PublishOnHostAsync(params string[] networks)
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+        NetworkSpec inner = Spec("inner");
+        inner.Internal = true;
+        await CreateAsync(harness, inner);
+        await CreateAsync(harness, Spec("back"));
+        ServiceSpec spec = OnNetworks(networks);
+        spec.Endpoint = Publishing(PublishMode.Host).Endpoint;
+        await harness.CreateServiceAsync(spec);
+    }
+
     private static async Task<ControlHarness> StartWithPoolAsync(string pool = "10.20.0.0/16")
     {
         ControlHarness harness = await ControlHarness.StartAsync();

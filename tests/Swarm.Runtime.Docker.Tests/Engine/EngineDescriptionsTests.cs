@@ -67,7 +67,12 @@ public class EngineDescriptionsTests
     {
         await using var fake = new FakeEngine(call => call.JsonAsync(info));
         await using var executor = new DockerExecutor(fake.Options());
-        return await executor.DescribeAsync(Cancel);
+        NodeDescription node = await executor.DescribeAsync(Cancel);
+        Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.NoNetwork)));
+
+        // This one depends on the user who runs the tests.
+        node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.Egress));
+        return node;
     }
 
     private static GenericResource Named(string kind, string value) =>

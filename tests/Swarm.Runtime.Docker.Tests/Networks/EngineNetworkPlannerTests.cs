@@ -104,8 +104,10 @@ public class EngineNetworkPlannerTests
         };
         ContainerNetwork local = new("id", "back", "bridge", []) { Definition = new NetworkSpec() };
 
-        Assert.Equal(("back-bridge", (string?)null), (Plan(local, users).Name, Plan(local, users).Replaces));
-        users.Labels = new Dictionary<string, string> { ["swarm.owner.node.id"] = "earlier-id-of-this-node" };
+        Assert.Equal(("back-node", (string?)null), (Plan(local, users).Name, Plan(local, users).Replaces));
+        users.Labels = new Dictionary<string, string> { ["swarm.owner.node.id"] = "another-node" };
+        Assert.Equal(("back-node", (string?)null), (Plan(local, users).Name, Plan(local, users).Replaces));
+        users.Labels[EngineNetworkPlanner.IdLabel] = local.Id;
         Assert.Equal(("back", "u"), (Plan(local, users).Name, Plan(local, users).Replaces));
     }
 
@@ -134,6 +136,21 @@ public class EngineNetworkPlannerTests
         earlier.Driver = "swarm-n1";
 
         Assert.Equal(("back", "old"), (Plan(_back, earlier).Name, Plan(_back, earlier).Replaces));
+    }
+
+    [Theory]
+    [InlineData("swarm-n2", "swarm-n1")]
+    [InlineData("bridge", "default")]
+    public void Plan_SubnetInUse_IsSharedOnlyWithAnotherClustersOverlay(string otherDriver, string addressDriver)
+    {
+        NetworkResponse other = Created(_back, "another-node");
+        other.Driver = otherDriver;
+        other.IPAM = Plan(_back).Create.IPAM;
+
+        EngineNetworkPlan plan = Plan(_back, other);
+
+        Assert.Null(plan.Replaces);
+        Assert.Equal(addressDriver, plan.Create.IPAM.Driver);
     }
 
     private static EngineNetworkPlan Plan(ContainerNetwork network, params NetworkResponse[] existing) =>

@@ -41,6 +41,31 @@ public class TaskNetworksTests
     }
 
     [Fact]
+    public async Task Prepare_NetworkNone_CreatesNoNetwork()
+    {
+        var engine = new EngineWithNetworks();
+        await using var fake = new FakeEngine(engine.AnswerAsync);
+
+        await PrepareAsync(fake, OneContainer.Task(static s => s.Labels["swarm.ext.v1.egress"] = "none"));
+
+        Assert.Empty(engine.Names);
+        Assert.Equal("none", Body(fake, "/containers/create").GetProperty("HostConfig").GetProperty("NetworkMode").GetString());
+    }
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("internet")]
+    public async Task Prepare_EgressPolicyWithANetwork_IsRejected(string policy)
+    {
+        await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
+        ClusterTask task = ClusterNetworks.Join(OneContainer.Task(s => s.Labels["swarm.ext.v1.egress"] = policy), _back);
+
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => PrepareAsync(fake, task));
+
+        Assert.Contains("cannot join networks", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Prepare_OptionsOfTheNodeAndTheUser_AreSentAndThoseOfTheNodeHavePriority()
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);

@@ -9,7 +9,7 @@ internal sealed class NetworkFlags
 {
     private readonly Option<NetworkAttachmentConfig[]> _replace = Flag.Many(
         "--network",
-        "Networks to attach to: NAME, or NAME,alias=ALIAS; host for the network of the node",
+        "Networks to attach to: NAME, or NAME,alias=ALIAS; host for the node's network; none for no network",
         "network",
         FlagText.ParseNetworks
     );

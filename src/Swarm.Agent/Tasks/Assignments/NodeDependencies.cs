@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
+using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
@@ -23,9 +24,16 @@ internal sealed class NodeDependencies(ITaskNetworks networks, Func<string, stri
     /// <summary>Waits until the cluster volumes of a task are available. Can be called from any thread.</summary>
     public Func<ClusterTask, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
+    /// <summary>Reads the nodes' public addresses. Can be called from any thread.</summary>
+    public Func<CancellationToken, Task<IReadOnlyList<IPAddress>>> ReadNodeAddresses { get; init; } =
+        static _ => throw new TaskControllerException("the node addresses are not available");
+
     public Secret? GetSecret(string id) => Volatile.Read(ref _secrets).GetValueOrDefault(id);
 
     public Config? GetConfig(string id) => Volatile.Read(ref _configs).GetValueOrDefault(id);
+
+    public Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>
+        ReadNodeAddresses(cancellationToken);
 
     public string? GetVolumePath(string id) => getVolumePath(id);
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
@@ -18,6 +19,9 @@ internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : 
     public Secret? GetSecret(string id) => node.GetSecret($"{id}.{taskId}")?.WithId(id) ?? node.GetSecret(id);
 
     public Config? GetConfig(string id) => node.GetConfig(id);
+
+    public Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>
+        node.GetNodeAddressesAsync(cancellationToken);
 
     public string? GetVolumePath(string id) => node.GetVolumePath(id);
 

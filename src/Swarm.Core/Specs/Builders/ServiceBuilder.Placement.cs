@@ -104,7 +104,10 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Connects the tasks to a network.</summary>
-    /// <param name="network">The name or id of the network. <c>host</c> means the network of the node.</param>
+    /// <param name="network">
+    /// The network's name or ID. <c>host</c> is the node's own network. <c>none</c> leaves a container with only a loopback interface, and
+    /// cannot be combined with other networks or published ports.
+    /// </param>
     /// <param name="aliases">More names under which other tasks of the network find the service. Default: none.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Network(string network, params string[] aliases)

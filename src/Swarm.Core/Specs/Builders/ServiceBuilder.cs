@@ -75,6 +75,7 @@ public sealed partial class ServiceBuilder
     public ServiceSpec Build()
     {
         ServiceSpec spec = _spec.Clone();
+        EgressPolicy.ConvertNoneNetwork(spec.Task);
         SpecValidator.Validate(spec, acceptNames: true);
         NodeCapabilities.AddConstraints(spec);
         return spec;

@@ -34,6 +34,10 @@ internal static class ServiceSpecValidator
         Update(spec.Update, "update");
         Update(spec.Rollback, "rollback");
         EndpointValidator.Validate(spec.Endpoint);
+#pragma warning disable CS0612 // Old clients still send networks here.
+        bool isConnected = spec.Networks.Count > 0 || spec.Endpoint is { Ports.Count: > 0 };
+#pragma warning restore CS0612
+        Label(SpecRules.NetworkIsolation, () => EgressPolicy.Validate(spec.Task!, isConnected));
     }
 
     private static void Labels(ServiceSpec spec, bool isClient)

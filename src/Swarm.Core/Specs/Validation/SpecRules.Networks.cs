@@ -13,6 +13,9 @@ public static partial class SpecRules
         "ingress network cannot be attachable"
     );
 
+    /// <summary>The network none and egress policies are valid, and no other setting defeats them. Arguments: the problem.</summary>
+    public static readonly SpecRule NetworkIsolation = new("network-isolation", InvalidArgument, "{0}");
+
     /// <summary>Only the cluster sets the label of predefined networks. Arguments: the label.</summary>
     public static readonly SpecRule NetworkPredefinedLabel = new(
         "network-predefined-label",

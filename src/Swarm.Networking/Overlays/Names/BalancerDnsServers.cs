@@ -38,9 +38,13 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
             return;
         }
 
+        HashSet<string> closed =
+        [
+            .. networks.SelectMany(static n => n.Endpoints).Where(static e => e.IsInternal).Select(static e => e.Name),
+        ];
         Dictionary<string, DnsZone> tasks = names
             .GetNamesOfTasks(desired, static e => e.IsExternal ? e.Name : "")
-            .ToDictionary(static t => t.Key, static t => new DnsZone(t.Value), StringComparer.Ordinal);
+            .ToDictionary(static t => t.Key, t => new DnsZone(t.Value) { IsClosed = closed.Contains(t.Key) }, StringComparer.Ordinal);
         foreach (OverlayNetwork network in networks)
         {
             var zones = new Dictionary<IPAddress, DnsZone>();
@@ -57,7 +61,10 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
                 try
                 {
                     DnsServer server = GetOrStart(OverlayPlan.SandboxOf(desired.Owner, network), address, open);
-                    server.Zone = network.HasNames ? new DnsZone([names.GetNames(network)]) : DnsZone.Empty;
+
+                    // An unknown client could be an internal task that uses its address in another network.
+                    DnsNetwork[] known = network.HasNames ? [names.GetNames(network)] : [];
+                    server.Zone = new DnsZone(known) { IsClosed = network.Endpoints.Any(static e => e.IsInternal) };
                     server.ClientZones = zones;
                     server.Upstreams = desired.DnsServers ?? options.Upstreams;
                 }

@@ -38,6 +38,10 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         [
             .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.HasDnsServer).Select(static e => e.Namespace),
         ];
+        HashSet<string> closed =
+        [
+            .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.IsInternal).Select(static e => e.Namespace),
+        ];
         foreach (string gone in _servers.Keys.Except(zones.Keys).ToArray())
         {
             Stop(gone);
@@ -47,7 +51,7 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         {
             try
             {
-                Update(task, new DnsZone(zone), shared.Contains(task), open);
+                Update(task, new DnsZone(zone) { IsClosed = closed.Contains(task) }, shared.Contains(task), open);
             }
             catch (Exception e) when (e is IOException or SocketException)
             {

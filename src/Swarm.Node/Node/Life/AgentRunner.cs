@@ -299,6 +299,13 @@ internal sealed class AgentRunner(
             options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();
         }
 
+        // Egress policies on other nodes block these addresses, even if the cluster itself communicates over a private network.
+        options.EngineLabels.Remove(PublicAddresses.Label);
+        if (context.Dependencies.Transport is KestrelNodeTransport && context.Dependencies.Network.ListPublic() is { Length: > 0 } exposed)
+        {
+            options.EngineLabels[PublicAddresses.Label] = exposed;
+        }
+
         options.Hostname = context.Options.NodeName;
         if (context.Options.Placement.GenericResources.Count > 0)
         {
