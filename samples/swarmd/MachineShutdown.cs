@@ -12,7 +12,13 @@ internal sealed class MachineShutdown : IHostedService
 
     // The host stops the node only after this callback. The start of the node can delay StartAsync for a long time.
     public MachineShutdown(SwarmNode node, IHostApplicationLifetime lifetime) =>
-        lifetime.ApplicationStopping.Register(() => node.StopsTasksOnShutdown |= IsInProgress());
+        lifetime.ApplicationStopping.Register(() =>
+        {
+            if (IsInProgress())
+            {
+                node.StopsTasksOnShutdown = true;
+            }
+        });
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -283,6 +283,11 @@ public sealed class SwarmAgent : IAsyncDisposable
         if (drain || _drained is not null)
         {
             await (_drained ??= DrainInMailboxAsync());
+            if (await CatchUpAsync())
+            {
+                await _tasks.DrainAsync();
+            }
+
             await _reporter.WhenAllReportedAsync();
             await _volumes.ReleaseUnusedAsync();
             await _tasks.RemoveUnwantedAsync();
@@ -290,6 +295,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         else
         {
             await _session.AnnounceRestartAsync();
+            if (await CatchUpAsync())
+            {
+                await _tasks.RemoveUnwantedAsync();
+            }
         }
 
         _session.Stop();
@@ -300,8 +309,30 @@ public sealed class SwarmAgent : IAsyncDisposable
         await detached;
     }
 
+    // An application may exit right after it has removed a run. If that removal is still on its way, the container would stay behind.
+    // Returns false if the node has no such tasks.
+    private async Task<bool> CatchUpAsync()
+    {
+        if (_assignments is null || !_tasks.Snapshot().Any(static stored => TaskSettings.OutlivesNode(stored.Task)))
+        {
+            return false;
+        }
+
+        await _assignments.RefreshAsync(_mailbox.Time);
+        return true;
+    }
+
     private async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds)
     {
+        try
+        {
+            await _store.Blobs.PruneAsync(knownTaskIds, CancellationToken.None);
+        }
+        catch (SwarmException e)
+        {
+            TaskRunnerLog.BlobsFailed(_logger, e.Message);
+        }
+
         // When an executor removes an old container, the engine of the container calls the networks.
         await _networks.ReconcileAsync(knownTaskIds, _stopping.Token);
         if (!_stopping.IsCancellationRequested)

@@ -157,6 +157,19 @@ public sealed class SwarmAgentOptions
     /// <value>Default: 1 min.</value>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>Gets whether a drain spares the tasks that nothing would replace. Called in the agent's mailbox. Default: false.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<bool> KeepsIrreplaceableTasks { get; set; } = static () => false;
+
+    /// <summary>
+    /// Gets whether the node may never return, so that a drain must also remove runs and sandboxes. Called in the agent's
+    /// mailbox. Default: false.
+    /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<bool> IsFinalShutdown { get; set; } = static () => false;
+
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
     internal void Validate()

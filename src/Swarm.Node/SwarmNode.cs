@@ -94,6 +94,7 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>Gets or sets whether the tasks stop with the node. The node reads this value when it stops.</summary>
     /// <value>Default: <see cref="NodeTaskOptions.StopOnShutdown"/>. The tasks of an ephemeral node always stop.</value>
+    /// <remarks>Setting it to true stops every task, overriding <see cref="NodeTaskOptions.KeepIrreplaceable"/>.</remarks>
     public virtual bool StopsTasksOnShutdown
     {
         get => _context.StopsTasks;

@@ -101,6 +101,7 @@ public static class SwarmTestServiceCollectionExtensions
         node.Secret = null;
         node.Cluster = new();
         node.Storage.IsEphemeral = null;
+        node.Tasks.KeepIrreplaceable = false;
         node.Addresses = new() { Listen = "127.0.0.1:4242" };
         node.Placement.Availability = NodeSpec.Types.Availability.Active;
     }

@@ -190,6 +190,7 @@ internal sealed partial class ExecutorSet(
             own.Engine.Labels[key] = value;
         }
 
+        own.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.Supervision)] = "true";
         string problem = Problem();
         if (problem.Length == 0 && Array.Find(_entries, static entry => entry.Problem is { Length: > 0 }) is { } failed)
         {

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Agent.Assignments;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -14,7 +15,7 @@ namespace Swarm.Agent.Tasks;
 /// class adds the rules of the agent:
 /// <list type="bullet">
 /// <item>Each state is on disk before the next operation starts, and before the state is reported. So a task is never started twice.
-/// Only RUNNING is also reported if the disk is full.</item>
+/// Only RUNNING is also reported if the disk is full. Runs need fewer writes: see <see cref="TaskSupervisor.SaveAsync"/>.</item>
 /// <item>A request to stop cancels the operation in progress.</item>
 /// <item>A task that is no longer assigned is stopped and removed. Only then is it deleted from the state store.</item>
 /// <item>Before a running task with networks is stopped, no node sends new connections to it. After its work has ended, its networks are
@@ -48,6 +49,7 @@ internal sealed class TaskManagerMachine
     private bool _savePending;
     private bool _updatePending;
 
+    private bool _isHeld;
     private bool _isAbandoned;
     private DateTimeOffset? _unreachableSince;
     private int _removeAttempts;
@@ -68,6 +70,7 @@ internal sealed class TaskManagerMachine
         _assignment = stored.IsAssigned ? AssignmentPhase.Assigned : AssignmentPhase.Unassigned;
         _savePending = !isStored;
         _needsDependencies = TaskDependencies.GetIds(stored.Task).Any();
+        _isHeld = _status.State < TaskState.Starting && TaskSettings.IsStandalone(_task) && TaskSettings.IsHeld(_task);
         _decision = TaskStateMachine.Next(_status.State, Desired);
     }
 
@@ -136,13 +139,27 @@ internal sealed class TaskManagerMachine
     /// <summary>True if the task is no longer assigned to this node.</summary>
     internal bool IsUnassigned => _assignment != AssignmentPhase.Assigned;
 
+    /// <summary>True if the manager or the node's shutdown requires the task to stop.</summary>
+    internal bool MustStop => Desired > TaskState.Complete;
+
+    /// <summary>True if the task cannot start until a client delivers its input.</summary>
+    internal bool NeedsInput => _isHeld && !MustStop && !_status.State.IsTerminal();
+
+    /// <summary>Lets a held task start.</summary>
+    internal void InputReceived()
+    {
+        TaskState before = Desired;
+        _isHeld = false;
+        DesiredStateChanged(before);
+    }
+
     /// <summary>
     /// Decides whether to cancel the operation in progress. A request to stop cancels every operation except the stop itself. A pending
     /// write or update cancels <see cref="TaskOperation.Wait"/>. The task keeps running, and the wait starts again afterwards.
     /// </summary>
     internal bool ShouldCancel(TaskOperation current) =>
         (current == TaskOperation.Wait && (_savePending || _updatePending))
-        || (Desired > TaskState.Complete && current is TaskOperation.Prepare or TaskOperation.Start or TaskOperation.Wait)
+        || (MustStop && current is TaskOperation.Prepare or TaskOperation.Start or TaskOperation.Wait)
         || (IsTerminating && current == TaskOperation.Shutdown);
 
     /// <summary>An executor created a controller for the task.</summary>
@@ -268,7 +285,8 @@ internal sealed class TaskManagerMachine
     /// <param name="outcome">The result.</param>
     /// <param name="interrupted">True if it was cancelled because of <see cref="ShouldCancel"/>.</param>
     /// <param name="runtimeStatus">The container and ports after the operation.</param>
-    internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now)
+    /// <param name="exit">How a supervised task's program finished, if it has.</param>
+    internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now, TaskExit? exit = null)
     {
         ApplyRuntimeStatus(runtimeStatus);
         bool isUnreachable =
@@ -276,10 +294,19 @@ internal sealed class TaskManagerMachine
         _unreachableSince = isUnreachable ? _unreachableSince ?? now : null;
         _isAbandoned |= now - _unreachableSince >= MaxStopRetryTime;
         bool wasCancelled = interrupted && outcome.Kind == TaskOutcomeKind.Cancelled;
-        ApplyDecision(
-            wasCancelled ? TaskStateMachine.Next(_status.State, Desired) : TaskStateMachine.After(_status.State, Desired, outcome),
-            now
-        );
+        TaskDecision decision = wasCancelled
+            ? TaskStateMachine.Next(_status.State, Desired)
+            : TaskStateMachine.After(_status.State, Desired, outcome);
+        if (decision.State == TaskState.Failed && exit is not null)
+        {
+            decision = decision with { Message = decision.Message + TaskExits.CreateTag(exit) };
+        }
+        else if (decision.State == TaskState.Shutdown && TaskSettings.IsStandalone(_task) && !MayHaveBeenUsed)
+        {
+            decision = decision with { Message = decision.Message + TaskExits.NotStartedTag };
+        }
+
+        ApplyDecision(decision, now);
     }
 
     /// <summary>A <see cref="TaskStepKind.Drain"/> step ended, with or without an error.</summary>
@@ -399,9 +426,11 @@ internal sealed class TaskManagerMachine
                 return Max(TaskState.Shutdown, _task.DesiredState);
             }
 
-            return _task.DesiredState;
+            return _isHeld && _task.DesiredState is TaskState.Running or TaskState.Complete ? TaskState.Ready : _task.DesiredState;
         }
     }
+
+    private bool MayHaveBeenUsed => _status.State >= (TaskSettings.GetMaxOutput(_task) is null ? TaskState.Running : TaskState.Starting);
 
     private bool IsDraining => _shutdown != ShutdownPhase.None;
 

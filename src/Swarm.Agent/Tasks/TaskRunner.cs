@@ -3,8 +3,10 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Threading;
+using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;
@@ -23,11 +25,13 @@ internal sealed class TaskRunner
     private readonly MonotonicClock _clock;
     private readonly MailboxTimer _timer;
     private bool _stopping;
+    private Task? _detached;
     private TaskCompletionSource? _ended;
 
     internal TaskRunner(
         TaskManagerMachine machine,
         Func<OwnedController?> createController,
+        TaskSupervisor? supervisor,
         NodeDependencies node,
         StateWriter writer,
         Mailbox mailbox,
@@ -45,6 +49,7 @@ internal sealed class TaskRunner
         _steps = new TaskStepExecutor(machine, node, writer, mailbox, executorMailbox, _clock, logger)
         {
             StatusSaved = () => statusSaved(this),
+            Supervisor = supervisor,
         };
     }
 
@@ -88,6 +93,20 @@ internal sealed class TaskRunner
 
     internal void Start() => Completion = RunAsync();
 
+    /// <summary>Serves a client's start, start_command, read_output or cancel_command operation.</summary>
+    /// <exception cref="SwarmException">The operation failed.</exception>
+    internal async Task ServeAsync(TaskRequest request, TaskChannel channel, CancellationToken closed)
+    {
+        if (_steps.Supervisor is { } supervisor && TaskSettings.IsStandalone(_machine.Task))
+        {
+            await supervisor.ServeAsync(request, channel, closed);
+        }
+        else if (request.OperationCase != TaskRequest.OperationOneofCase.Start)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {Id} is not a run or a sandbox");
+        }
+    }
+
     /// <summary>Applies a change to the state machine and wakes the loop.</summary>
     internal void Update(Action<TaskManagerMachine> change)
     {
@@ -98,6 +117,7 @@ internal sealed class TaskRunner
         }
 
         _steps.CancelIfObsolete();
+        _steps.Supervisor?.Notify();
         _signal.Set();
     }
 
@@ -106,6 +126,7 @@ internal sealed class TaskRunner
     {
         _stopping = true;
         _steps.Detach();
+        _detached ??= _steps.Supervisor?.DetachAsync();
         _signal.Set();
     }
 
@@ -129,10 +150,23 @@ internal sealed class TaskRunner
     {
         ControllerDecided = CreateControllerAsync();
         await ControllerDecided;
+        TaskSupervisor? supervisor = _stopping ? null : _steps.Supervisor;
+        if (supervisor is not null)
+        {
+            await supervisor.BeginAsync(Controller, Update);
+        }
+
         _steps.UseNotifier(notifier => notifier.StatusChanged += OnStatusChanged);
         while (!_stopping && _machine.Next(_clock.Stamp) is { Kind: not TaskStepKind.Done } step)
         {
+            if (supervisor is not null && step.Kind is TaskStepKind.Remove or TaskStepKind.Delete)
+            {
+                await supervisor.RemoveAsync();
+                supervisor = null;
+            }
+
             await (step.Kind == TaskStepKind.Wait ? WaitAsync(step.Until) : _steps.ExecuteAsync(step));
+            supervisor?.Notify();
             if (_machine.IsFinished)
             {
                 _ended?.TrySetResult();
@@ -142,6 +176,7 @@ internal sealed class TaskRunner
         _ended?.TrySetResult();
         _timer.Stop();
         _steps.UseNotifier(notifier => notifier.StatusChanged -= OnStatusChanged);
+        await (_detached ?? Task.CompletedTask);
         await _steps.DisposeControllerAsync();
     }
 

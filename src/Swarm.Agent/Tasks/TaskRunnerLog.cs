@@ -62,4 +62,12 @@ internal static partial class TaskRunnerLog
         Message = "Cannot remove the network connections of task {TaskId} yet: {Reason}"
     )]
     public static partial void ReleaseFailed(ILogger logger, string taskId, string reason);
+
+    [LoggerMessage(
+        EventId = 126,
+        EventName = "TaskDataFailed",
+        Level = LogLevel.Warning,
+        Message = "Task data storage failed, so captured output may be truncated: {Reason}"
+    )]
+    public static partial void BlobsFailed(ILogger logger, string reason);
 }

@@ -179,15 +179,15 @@ internal sealed partial class TaskSet
     internal async Task DrainAsync()
     {
         _draining = true;
-        UpdateAll(static machine => machine.Drain());
+        UpdateUnlessKept(static machine => machine.Drain());
         var clock = new MonotonicClock(_mailbox.Time);
-        var timer = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static machine => machine.Terminate()));
+        var timer = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateUnlessKept(static machine => machine.Terminate()));
         timer.Set(clock.Now + _options.DrainTimeout);
 
         // An executor can also block without an error.
-        var end = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static machine => machine.Abandon()));
+        var end = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateUnlessKept(static machine => machine.Abandon()));
         end.Set(clock.Now + _options.DrainTimeout + TaskManagerMachine.MaxStopRetryTime);
-        foreach (TaskRunner runner in _runners.Values.Where(static runner => !runner.Machine.OutlivesNode && !runner.HasNoWork).ToList())
+        foreach (TaskRunner runner in _runners.Values.Where(r => !r.Machine.OutlivesNode && !r.HasNoWork && !IsKept(r.Machine)).ToList())
         {
             await runner.WhenEndedAsync();
             if (runner.Machine.IsAbandoned)
@@ -205,16 +205,13 @@ internal sealed partial class TaskSet
     /// <see cref="DrainAsync"/> and after their states were reported. The manager confirms the removal only later. Perhaps this node never
     /// starts again, and then nobody else would remove their containers.
     /// </summary>
+    /// <remarks>Without a drain, this removes only standalone tasks. A node that will not return removes all of those.</remarks>
     /// <returns>Completes when they are removed, or after <see cref="SwarmAgentOptions.DrainTimeout"/>.</returns>
     internal async Task RemoveUnwantedAsync()
     {
         List<TaskRunner> unwanted =
         [
-            .. _runners.Values.Where(static runner =>
-                !runner.Machine.IsAbandoned
-                && !runner.HasNoWork
-                && (runner.Machine.IsUnassigned || runner.Machine.Task.DesiredState == TaskState.Remove)
-            ),
+            .. _runners.Values.Where(runner => !runner.Machine.IsAbandoned && !runner.HasNoWork && IsUnwanted(runner.Machine)),
         ];
         var clock = new MonotonicClock(_mailbox.Time);
         var timer = new MailboxTimer(_mailbox, () => clock.Now, () => unwanted.ForEach(static runner => runner.Detach()));
@@ -240,6 +237,23 @@ internal sealed partial class TaskSet
         }
     }
 
+    private bool IsKept(TaskManagerMachine machine) =>
+        TaskSettings.OutlivesNode(machine.Task) && _options.KeepsIrreplaceableTasks() && !machine.MustStop && !machine.Status.State.IsTerminal();
+
+    private bool IsUnwanted(TaskManagerMachine machine)
+    {
+        bool isRemoved = machine.IsUnassigned || machine.Task.DesiredState == TaskState.Remove;
+        return TaskSettings.IsStandalone(machine.Task) ? isRemoved || (_draining && _options.IsFinalShutdown()) : isRemoved && _draining;
+    }
+
+    private void UpdateUnlessKept(Action<TaskManagerMachine> change)
+    {
+        foreach (TaskRunner runner in _runners.Values.Where(candidate => !IsKept(candidate.Machine)).ToList())
+        {
+            runner.Update(change);
+        }
+    }
+
     private void UpdateAll(Action<TaskManagerMachine> change)
     {
         foreach (TaskRunner runner in _runners.Values.ToList())
@@ -261,13 +275,15 @@ internal sealed partial class TaskSet
             machine.Drain();
         }
 
+        Mailbox executorMailbox = _executorMailboxes.Next();
         var runner = new TaskRunner(
             machine,
             () => CreateController(machine, stored),
+            TaskSupervisor.IsNeeded(stored.Task) ? CreateSupervisor(machine, stored, executorMailbox) : null,
             _dependencies,
             _writer,
             _mailbox,
-            _executorMailboxes.Next(),
+            executorMailbox,
             _logger,
             OnStatusSaved
         )
@@ -282,6 +298,13 @@ internal sealed partial class TaskSet
             // After the store was lost, this work can still run. If the store had only the other tasks, the next agent would end it.
             _ = _writer.WriteAsync(new TaskStateWrite(runner.Id, stored));
         }
+    }
+
+    private TaskSupervisor CreateSupervisor(TaskManagerMachine machine, StoredTask stored, Mailbox executorMailbox)
+    {
+        string executor = RuntimePlugins.NameOf(stored.Task);
+        var scope = new TaskScope(_mailbox, executorMailbox, error => CancellationGuard.LogCallbackThrew(_logger, executor, error));
+        return new TaskSupervisor(machine, scope, new TaskBlobs(_writer.Blobs, stored.Task.Id, _logger), _writer, _options, stored.Data);
     }
 
     // The method returns void on purpose: an exception here is a bug. It ends the process instead of being lost.

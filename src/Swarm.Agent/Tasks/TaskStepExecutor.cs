@@ -46,6 +46,8 @@ internal sealed class TaskStepExecutor(
 
     public OwnedController? Owned { get; set; }
 
+    public TaskSupervisor? Supervisor { get; init; }
+
     /// <summary>Called after each status is on disk.</summary>
     public required Action StatusSaved { get; init; }
 
@@ -125,7 +127,7 @@ internal sealed class TaskStepExecutor(
 
     private async Task SaveAsync(StoredTask value)
     {
-        if (await writer.WriteAsync(new TaskStateWrite(Id, value)))
+        if (await (Supervisor?.SaveAsync(value) ?? writer.WriteAsync(new TaskStateWrite(Id, value))))
         {
             machine.Saved(value);
             StatusSaved();
@@ -165,10 +167,10 @@ internal sealed class TaskStepExecutor(
             operation switch
             {
                 TaskOperation.Prepare => token => CallWithVolumesAsync(Controller!.PrepareAsync, token),
-                TaskOperation.Start => token => CallWithVolumesAsync(Controller!.StartAsync, token),
-                TaskOperation.Wait => Controller!.WaitAsync,
+                TaskOperation.Start => token => CallWithVolumesAsync(StartAsync, token),
+                TaskOperation.Wait => WaitAsync,
                 TaskOperation.Shutdown => token => ShutdownAsync(stopDelay, token),
-                TaskOperation.Terminate => Controller!.TerminateAsync,
+                TaskOperation.Terminate => token => StopAsync(Controller!.TerminateAsync, token),
                 _ => throw new InvalidOperationException($"operation {operation} is not a call to a controller"),
             },
             operation.ToString()
@@ -196,7 +198,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.NotStopped(logger, Id, outcome.Error);
         }
 
-        machine.Ended(outcome, wasInterrupted, runtimeStatus, clock.Stamp);
+        machine.Ended(outcome, wasInterrupted, runtimeStatus, clock.Stamp, Supervisor?.Program.Exit);
     }
 
     private async Task ReleaseAsync()
@@ -253,7 +255,23 @@ internal sealed class TaskStepExecutor(
             await Task.Delay(delay, executorMailbox.Time, cancellationToken);
         }
 
-        await Controller!.ShutdownAsync(cancellationToken);
+        await StopAsync(Controller!.ShutdownAsync, cancellationToken);
+    }
+
+    private Task StartAsync(CancellationToken token) =>
+        Supervisor is { } supervisor ? mailbox.RunAsync(() => supervisor.Program.StartAsync(token)) : Controller!.StartAsync(token);
+
+    private Task WaitAsync(CancellationToken token) =>
+        Supervisor is { } supervisor ? mailbox.RunAsync(() => supervisor.Program.WaitAsync(token)) : Controller!.WaitAsync(token);
+
+    private async Task StopAsync(Func<CancellationToken, Task> stop, CancellationToken cancellationToken)
+    {
+        if (Supervisor is not null)
+        {
+            await mailbox.RunAsync(Supervisor.PrepareToStopAsync);
+        }
+
+        await stop(cancellationToken);
     }
 
     // Calls the executor's code. If it throws, only this task fails. The agent continues.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Globalization;
+using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -27,8 +28,16 @@ public static class TaskSettings
     /// <summary>The largest standard input: 64 MiB.</summary>
     public const int MaxInputBytes = 64 << 20;
 
+    /// <summary>The longest timeout: 30 days.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
+
     /// <summary>Gets whether a task runs work without a service, so that nothing will replace it.</summary>
     public static bool IsStandalone(ClusterTask task) => task.ServiceId.Length == 0 && task.ServiceAnnotations is not null && task.Spec?.Attachment is null;
+
+    /// <summary>Gets whether a task keeps running while its node restarts, because nothing would replace it.</summary>
+    public static bool OutlivesNode(ClusterTask task) =>
+        (IsStandalone(task) || task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)
+        && RuntimeNames.Get(task.Spec) is not (RuntimeNames.InProcess or RuntimeNames.NetworkCheck);
 
     /// <summary>Gets whether a task waits for a client to start it.</summary>
     public static bool IsHeld(ClusterTask task) => Get(task, HoldLabel) is not null;
@@ -41,6 +50,39 @@ public static class TaskSettings
     public static int? GetReadyPort(ClusterTask task) =>
         ushort.TryParse(Get(task, ReadyPortLabel), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) ? port : null;
 
-    private static string? Get(ClusterTask task, string label) =>
-        task.ServiceAnnotations is { } annotations && annotations.Labels.TryGetValue(label, out string? value) ? value : null;
+    /// <summary>Gets a task's timeout, if it has a valid one.</summary>
+    public static TimeSpan? GetTimeout(ClusterTask task) => ParseTimeout(Get(task, TimeoutLabel));
+
+    /// <summary>Validates the labels of a service or a standalone task.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value, or requires a standalone task.</exception>
+    public static void Validate(Annotations? annotations, bool isStandalone)
+    {
+        Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
+        Check(HoldLabel, isStandalone, static text => text == "true", "true");
+        Check(MaxOutputLabel, isStandalone, static text => LabelValues.ParseNumber(text, (int)MaxOutputBytes) is not null, "a byte count of up to 1 GiB");
+        Check(ReadyPortLabel, isStandalone, static text => LabelValues.ParseNumber(text, ushort.MaxValue) > 0, "a port from 1 to 65535");
+
+        void Check(string label, bool isAllowed, Func<string, bool> isValid, string expected)
+        {
+            if (LabelValues.Find(annotations, label) is { } value)
+            {
+                LabelValues.Require(isAllowed, $"the label {label} applies only to runs and sandboxes");
+                LabelValues.Require(isValid(value), $"the label {label} is \"{value}\": use {expected}");
+            }
+        }
+    }
+
+    internal static void ValidateService(ServiceSpec spec)
+    {
+        Validate(spec.Annotations, isStandalone: false);
+        LabelValues.Require(
+            LabelValues.Find(spec.Annotations, TimeoutLabel) is null || spec.ReplicatedJob is not null || spec.GlobalJob is not null,
+            $"only batch jobs can have a timeout: change the service's mode, or remove the label {TimeoutLabel}"
+        );
+    }
+
+    private static TimeSpan? ParseTimeout(string? text) =>
+        LabelValues.ParseDuration(text) is { Ticks: > 0 } timeout && timeout <= MaxTimeout ? timeout : null;
+
+    private static string? Get(ClusterTask task, string label) => LabelValues.Find(task.ServiceAnnotations, label);
 }

@@ -21,6 +21,9 @@ internal sealed record NodeLifeState
     /// <summary>Gets whether the tasks stop with the node.</summary>
     public bool StopsTasks { get; init; }
 
+    /// <summary>Gets whether tasks that nothing would replace are exempt from <see cref="StopsTasks"/>.</summary>
+    public bool KeepsIrreplaceableTasks { get; init; }
+
     /// <summary>Gets why the node is locked or cannot start. Otherwise empty.</summary>
     public string StateReason { get; init; } = "";
 

@@ -54,6 +54,7 @@ internal static class NodeConfiguration
         ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadDuration(key),
         ["Storage:UnlockKey"] = static (options, key) => options.Storage.UnlockKey = ReadString(key),
         ["Tasks:AllowExec"] = static (options, key) => options.Tasks.AllowExec = ReadBoolean(key),
+        ["Tasks:KeepIrreplaceable"] = static (options, key) => options.Tasks.KeepIrreplaceable = ReadBoolean(key),
         ["Tasks:StopOnShutdown"] = static (options, key) => options.Tasks.StopOnShutdown = ReadBoolean(key),
     };
 

@@ -19,5 +19,12 @@ public sealed class NodeTaskOptions
     /// <value>Default: true.</value>
     public bool StopOnShutdown { get; set; } = true;
 
+    /// <summary>
+    /// Gets or sets whether runs, sandboxes and tasks that never restart keep running despite <see cref="StopOnShutdown"/>, so that they
+    /// survive an application restart. In-process work always stops, as do all tasks on a node that is ephemeral or leaves its cluster.
+    /// </summary>
+    /// <value>Default: true. If false, runs and sandboxes are removed along with their results.</value>
+    public bool KeepIrreplaceable { get; set; } = true;
+
     internal NodeTaskOptions Copy() => (NodeTaskOptions)MemberwiseClone();
 }

@@ -9,6 +9,8 @@ internal sealed class FaultyStore(ITaskStateStore inner) : ITaskStateStore
 {
     private int _left = int.MaxValue;
 
+    public ITaskBlobStore Blobs => inner.Blobs;
+
     internal void FailFrom(int write) => _left = write - 1;
 
     internal void Heal() => _left = int.MaxValue;

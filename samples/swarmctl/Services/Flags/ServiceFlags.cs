@@ -57,6 +57,9 @@ internal sealed class ServiceFlags
     public Option<TimeSpan?> StopDelay { get; } =
         Flag.Duration("--stop-delay", "Time between the decision to stop a task and its stop signal (default 0s)");
 
+    public Option<TimeSpan?> TaskTimeout { get; } =
+        Flag.Duration("--task-timeout", "Maximum run time for each task of a batch job (default 0s, no limit)");
+
     public Option<bool?> RunningWhenListening { get; } =
         new("--running-when-listening") { Description = "Keep a process STARTING until it has reported a port" };
 
@@ -230,6 +233,7 @@ internal sealed class ServiceFlags
             Label.Replace,
             .. Scaling.All,
             StopDelay,
+            TaskTimeout,
             RunningWhenListening,
             ClusterVolume,
             .. Versions.All,

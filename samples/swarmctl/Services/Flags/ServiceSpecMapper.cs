@@ -64,6 +64,16 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
             builder.StopDelay(delay);
         }
 
+        if (result.GetValue(flags.TaskTimeout) is { } taskTimeout)
+        {
+            Cli.Require(taskTimeout >= TimeSpan.Zero && taskTimeout <= TimeSpan.FromDays(30), "--task-timeout must be from 0s to 720h");
+            spec.Annotations.Labels.Remove("swarm.ext.v1.timeout");
+            if (taskTimeout > TimeSpan.Zero)
+            {
+                builder.Timeout(taskTimeout);
+            }
+        }
+
         flags.Start.Apply(result, spec);
         flags.Canary.Apply(result, spec);
         flags.Versions.Apply(

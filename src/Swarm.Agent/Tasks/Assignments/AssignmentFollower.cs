@@ -28,17 +28,50 @@ internal sealed partial class AssignmentFollower(
 {
     private const string NoCompleteSet = "the first message of the assignments is not a complete set";
 
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(2);
+
+    private Action? _closeStream;
+    private CancellationToken _sessionClosed;
+    private TaskCompletionSource? _refresh;
+
     /// <summary>Reads the stream of assignments until it ends. Opens a new stream after each gap.</summary>
     /// <returns>Always false: when the stream ends, the session also ends.</returns>
     internal async Task<bool> FollowAsync(SessionConnection connection)
     {
-        while (await ReadStreamAsync(connection)) { }
+        while (true)
+        {
+            TaskCompletionSource? refresh = _refresh;
+            try
+            {
+                if (!await ReadStreamAsync(connection, refresh) && refresh == _refresh)
+                {
+                    return false;
+                }
+            }
+            catch (Exception) when (refresh != _refresh && !connection.Closed.IsCancellationRequested)
+            {
+                // RefreshAsync closed the stream.
+            }
+        }
+    }
 
-        return false;
+    /// <summary>Reopens the stream, and waits briefly for its complete set, which includes changes still being batched.</summary>
+    internal async Task RefreshAsync(TimeProvider time)
+    {
+        if (_closeStream is null || _sessionClosed.IsCancellationRequested)
+        {
+            return;
+        }
+
+        var refresh = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = time.CreateTimer(_ => refresh.TrySetResult(), null, RefreshTimeout, Timeout.InfiniteTimeSpan);
+        _refresh = refresh;
+        _closeStream();
+        await refresh.Task;
     }
 
     // Returns true after a gap, so that the caller opens a new stream. If the first message already has a gap, a new stream would not help.
-    private async Task<bool> ReadStreamAsync(SessionConnection connection)
+    private async Task<bool> ReadStreamAsync(SessionConnection connection, TaskCompletionSource? refresh)
     {
         machine.BeginStream();
         bool isFirst = true;
@@ -46,6 +79,8 @@ internal sealed partial class AssignmentFollower(
             new AssignmentsRequest { SessionId = connection.SessionId },
             cancellationToken: connection.Closed
         );
+        _closeStream = call.Dispose;
+        _sessionClosed = connection.Closed;
         while (await call.ResponseStream.MoveNext(connection.Closed))
         {
             AssignmentsMessage message = call.ResponseStream.Current;
@@ -65,6 +100,7 @@ internal sealed partial class AssignmentFollower(
             if (message.Type == AssignmentsMessage.Types.Type.Complete)
             {
                 tasks.DependenciesReceived();
+                refresh?.TrySetResult();
             }
 
             isFirst = false;

@@ -42,9 +42,15 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         _path = Path.GetFullPath(path);
-        _mailbox = (mailboxes ?? new ThreadPoolMailboxFactory(TimeProvider.System)).Create("task-state-store");
+        mailboxes ??= new ThreadPoolMailboxFactory(TimeProvider.System);
+        _mailbox = mailboxes.Create("task-state-store");
+        Blobs = new FileTaskBlobStore(_path + ".blobs", mailboxes.Create("task-blob-store"));
         _logger = logger ?? NullLogger.Instance;
     }
+
+    /// <inheritdoc/>
+    /// <remarks>Holds up to 8 GiB, in a directory next to the file with the suffix <c>.blobs</c>.</remarks>
+    public ITaskBlobStore Blobs { get; }
 
     private string DirectoryPath => Path.GetDirectoryName(_path)!;
 

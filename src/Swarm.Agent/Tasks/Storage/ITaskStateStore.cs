@@ -9,6 +9,9 @@ namespace Swarm.Agent;
 /// </summary>
 public interface ITaskStateStore : IAsyncDisposable
 {
+    /// <summary>Gets the store for the tasks' input and captured output. The agent uses it only after <see cref="LoadAsync"/>.</summary>
+    ITaskBlobStore Blobs { get; }
+
     /// <summary>Opens the store and reads all tasks.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The tasks, ordered by id.</returns>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Tasks;
+
 namespace Swarm.Agent;
 
 /// <summary>
@@ -11,6 +13,10 @@ public sealed class InMemoryTaskStateStore : ITaskStateStore
 
     /// <summary>Gets the stored tasks, ordered by task id.</summary>
     public IReadOnlyCollection<StoredTask> Tasks => _tasks.Values;
+
+    /// <inheritdoc/>
+    /// <remarks>Holds up to 1 GiB.</remarks>
+    public ITaskBlobStore Blobs { get; } = new InMemoryTaskBlobStore();
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>

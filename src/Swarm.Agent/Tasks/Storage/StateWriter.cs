@@ -31,6 +31,8 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     /// <summary>The reason why states cannot be written. Empty if the last write succeeded. Any thread can read it.</summary>
     internal string Problem { get; private set; } = "";
 
+    internal ITaskBlobStore Blobs => store.Blobs;
+
     /// <summary>Sets the token that ends the retries of failed writes.</summary>
     /// <param name="stopping">Cancelled when the agent stops.</param>
     internal void Start(CancellationToken stopping) => _stopping = stopping;

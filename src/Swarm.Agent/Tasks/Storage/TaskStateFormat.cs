@@ -12,7 +12,8 @@ namespace Swarm.Agent.Tasks;
 /// </summary>
 /// <remarks>
 /// A record has the length of its content (4 bytes, little-endian), the complement of this length, 8 bytes of the SHA-256 of the content,
-/// and the content. For each write, the content has these values of Protobuf, without tags: the task id, the flags, the task and the status.
+/// and the content. For each write, the content has these values of Protobuf, without tags: the task id, the flags, the task, the status
+/// and the agent's data.
 /// </remarks>
 internal static class TaskStateFormat
 {
@@ -25,6 +26,7 @@ internal static class TaskStateFormat
         Task = 1,
         Status = 2,
         Assigned = 4,
+        Data = 8,
     }
 
     /// <summary>Gets the first bytes of a file. The last byte is the version of the format.</summary>
@@ -40,7 +42,7 @@ internal static class TaskStateFormat
             foreach ((string id, StoredTask? value) in writes)
             {
                 output.WriteString(id);
-                output.WriteEnum((int)GetParts(value));
+                output.WriteEnum((int)(GetParts(value) | (value is { Data.IsEmpty: false } ? Parts.Data : Parts.None)));
                 if (value is not null)
                 {
                     output.WriteMessage(value.Task);
@@ -49,6 +51,11 @@ internal static class TaskStateFormat
                 if (value?.Status is { } status)
                 {
                     output.WriteMessage(status);
+                }
+
+                if (value is { Data.IsEmpty: false })
+                {
+                    output.WriteBytes(value.Data);
                 }
             }
         }
@@ -108,7 +115,8 @@ internal static class TaskStateFormat
 
         ClusterTask task = ClusterTask.Parser.ParseFrom(input.ReadBytes());
         ClusterTaskStatus? status = parts.HasFlag(Parts.Status) ? ClusterTaskStatus.Parser.ParseFrom(input.ReadBytes()) : null;
-        return new TaskStateWrite(id, new StoredTask(task, status, parts.HasFlag(Parts.Assigned)));
+        ByteString data = parts.HasFlag(Parts.Data) ? input.ReadBytes() : ByteString.Empty;
+        return new TaskStateWrite(id, new StoredTask(task, status, parts.HasFlag(Parts.Assigned)) { Data = data });
     }
 
     // Returns -1 if no complete record starts at this position.

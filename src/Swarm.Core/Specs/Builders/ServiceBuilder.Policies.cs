@@ -129,6 +129,20 @@ public sealed partial class ServiceBuilder
     /// <exception cref="ArgumentOutOfRangeException">The time is out of range.</exception>
     public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.Internal.StopDelay.Label, Core.Internal.StopDelay.Format(delay));
 
+    /// <summary>
+    /// Limits how long each task of a batch job can run. A task that exceeds the limit gets its stop signal and grace period, and fails.
+    /// Its node enforces this even if no manager is reachable.
+    /// </summary>
+    /// <param name="timeout">A positive duration of up to 30 days, excluding scheduling and image pulls. Default: no limit.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The timeout is out of range.</exception>
+    public ServiceBuilder Timeout(TimeSpan timeout)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TaskSettings.MaxTimeout);
+        return Label(TaskSettings.TimeoutLabel, GoDuration.Format(timeout));
+    }
+
     /// <summary>Starts a batch job at planned times, and not when it is created or changed.</summary>
     /// <param name="expression">
     /// The cron expression: minute, hour, day of the month, month and day of the week. Example: <c>30 3 * * *</c> for each day at 3:30.

@@ -52,6 +52,7 @@ internal static class ServiceSpecValidator
         Label(SpecRules.CanaryLabel, () => Canaries.Validate(spec));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.BatchJobLabel, () => BatchJobRuns.Validate(spec));
+        Label(SpecRules.BatchJobLabel, () => TaskSettings.ValidateService(spec));
         Label(SpecRules.BatchJobLabel, () => BatchJobSchedule.Validate(spec, isClient));
     }
 

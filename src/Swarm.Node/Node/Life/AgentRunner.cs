@@ -34,6 +34,7 @@ internal sealed class AgentRunner(
     private const int UsualFailures = 3;
 
     private volatile SwarmAgent? _agent;
+    private volatile bool _isLeaving;
     private CertificateRenewer? _renewer;
     private CancellationToken _stopping;
 
@@ -107,8 +108,10 @@ internal sealed class AgentRunner(
 
     /// <summary>Stops the agent.</summary>
     /// <param name="endTasks">True to stop the tasks of the node.</param>
-    public async Task StopAsync(bool endTasks)
+    /// <param name="isLeaving">True if the node will not return to its cluster.</param>
+    public async Task StopAsync(bool endTasks, bool isLeaving = false)
     {
+        _isLeaving = isLeaving;
         if (_agent is { } agent)
         {
             await agent.StopAsync(endTasks);
@@ -256,6 +259,9 @@ internal sealed class AgentRunner(
     {
         SwarmAgentOptions options = context.Dependencies.Agent;
         options.NodeId = context.Current.NodeId;
+        _isLeaving = false;
+        options.IsFinalShutdown = () => context.IsEphemeral || _isLeaving || !context.Options.Tasks.KeepIrreplaceable;
+        options.KeepsIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();
 
         // The node can have had another address in its previous cluster.
         options.EngineLabels.Remove(DataPath.AddressLabel);

@@ -101,6 +101,9 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     /// <summary>Gets whether the node was stopped permanently.</summary>
     public bool IsStopped => _stage == Stage.Stopped;
 
+    /// <summary>Gets whether the node is stopping because it left its cluster, or was rejected as a copy.</summary>
+    public bool WillNotReturn => _ending is { DeletesState: true } or { EndsTasks: true, IsFinal: false };
+
     /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
     public DateTimeOffset? NextDue => _ending is null ? Earlier(Earlier(_startDeadline, JoinsAgainAt), _manager?.NextDue) : null;
 

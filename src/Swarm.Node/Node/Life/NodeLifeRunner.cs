@@ -174,7 +174,7 @@ internal sealed class NodeLifeRunner : IDisposable
     }
 
     /// <summary>Decides whether the tasks stop with the node. Thread-safe.</summary>
-    public void SetStopsTasks(bool stopsTasks) => _context.Change(state => state with { StopsTasks = stopsTasks });
+    public void SetStopsTasks(bool stopsTasks) => _context.Change(state => state with { StopsTasks = stopsTasks, KeepsIrreplaceableTasks = !stopsTasks });
 
     /// <summary>Stops the parts of the node after the first unexpected error. Thread-safe.</summary>
     /// <remarks>The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.</remarks>
@@ -387,7 +387,7 @@ internal sealed class NodeLifeRunner : IDisposable
     {
         string tasks = endTasks ? "now stops its tasks" : "leaves its tasks running where possible";
         HostingLog.Stops(_context.Logger, _context.Current.NodeId, tasks);
-        return _agent.StopAsync(endTasks);
+        return _agent.StopAsync(endTasks, _machine.WillNotReturn);
     }
 
     private async Task<NodeLifeInput> StartManagerAsync()

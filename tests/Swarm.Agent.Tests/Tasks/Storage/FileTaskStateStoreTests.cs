@@ -17,6 +17,27 @@ public sealed class FileTaskStateStoreTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    public async Task DataAndBlobs_Reopened_SurviveUnlessPruned()
+    {
+        StoredTask task = Put("a", TaskState.Running).Value! with { Data = Google.Protobuf.ByteString.CopyFromUtf8("deadline") };
+        await using (var first = new FileTaskStateStore(FilePath))
+        {
+            await first.WriteAsync([new("a", task)], Cancelled);
+            await first.Blobs.WriteAsync("a", "out", 0, "1234"u8.ToArray(), flush: false, Cancelled);
+            await first.Blobs.WriteAsync("a", "out", 2, "x"u8.ToArray(), flush: true, Cancelled);
+            await first.Blobs.WriteAsync("orphan", "out", 0, "1"u8.ToArray(), flush: false, Cancelled);
+        }
+
+        await using var store = new FileTaskStateStore(FilePath);
+        Assert.Equal(task, Assert.Single(await store.LoadAsync(Cancelled)));
+        await store.Blobs.PruneAsync(["a"], Cancelled);
+
+        Assert.Equal("2x"u8.ToArray(), await store.Blobs.ReadAsync("a", "out", 1, 10, Cancelled));
+        Assert.Empty(await store.Blobs.ListAsync("orphan", Cancelled));
+        await Assert.ThrowsAsync<SwarmException>(() => store.Blobs.DeleteAsync("..", null, Cancelled));
+    }
+
+    [Fact]
     public async Task Write_ThenLoadByAnother_GivesEverythingInOrder()
     {
         await using (var store = new FileTaskStateStore(FilePath))

@@ -199,6 +199,8 @@ public sealed class SwarmNodeLifeTests : IDisposable
     {
         private readonly InMemoryTaskStateStore _inner = new();
 
+        public ITaskBlobStore Blobs => _inner.Blobs;
+
         public int Disposals { get; private set; }
 
         public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) => _inner.LoadAsync(cancellationToken);

@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Internal;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
+
+namespace Swarm.Agent.Tasks;
+
+/// <summary>
+/// Adds standard input, output capture, a timeout and a readiness check to a controller's start and wait. Runs in the agent's mailbox.
+/// </summary>
+internal sealed class MainProgram(TaskScope scope, TaskBlobs blobs, ProgramRecord record, ClusterTask task, ITaskController? controller, TimeSpan retryDelay)
+{
+    private const string InputBlob = "main-in";
+
+    // A start can include a health check that never passes, so it is limited to the timeout plus this allowance.
+    private static readonly TimeSpan StartAllowance = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CanceledOutputTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinProbeDelay = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan MaxProbeDelay = TimeSpan.FromMilliseconds(250);
+
+    private Task _capturing = Task.CompletedTask;
+    private Task _watching = Task.CompletedTask;
+    private ProgramWatchdog? _watchdog;
+    private StartTime? _launched;
+    private bool _mayHaveRun;
+    private bool _hasLostInput;
+    private bool _isAttached;
+    private bool _isDetached;
+    private Exception? _attachError;
+
+    /// <summary>Persists the record with the current status.</summary>
+    public required Func<Task> Save { get; init; }
+
+    /// <summary>Gets the captured output. Null unless the task is a run.</summary>
+    public ProgramOutput? Output { get; } = TaskSettings.GetMaxOutput(task) is null ? null : new ProgramOutput(scope, blobs, record);
+
+    /// <summary>Gets how the program finished, unless it was told to stop first.</summary>
+    public TaskExit? Exit { get; private set; }
+
+    public bool IsStopping { get; private set; }
+
+    private bool IsOver => Exit is not null || IsStopping || scope.IsStopped;
+
+    /// <summary>Takes over a task that an earlier agent has at least begun to start.</summary>
+    public void Recover(TaskState state)
+    {
+        _mayHaveRun = state != TaskState.Rejected;
+
+        // Neither the input files nor the executor's evidence of a start are sure to survive a power loss.
+        _hasLostInput = TaskSettings.IsHeld(task) && record.Started?.MayHaveRebooted(scope.Time) != false;
+        record.Started ??= StartTime.Now(scope.Time);
+        if (state == TaskState.Running)
+        {
+            Watch();
+            Capture(default);
+        }
+    }
+
+    /// <summary>Keeps the input until the program starts. It needs no flush, because a reboot cancels the start.</summary>
+    /// <returns>The reason why it could not be stored, or null.</returns>
+    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input)
+    {
+        bool isInline = input.Length <= StoredBytes.MaxInlineBytes;
+        record.Input = isInline ? new StoredBytes(0, ByteString.CopyFrom(input.Span)) : new StoredBytes(input.Length, ByteString.Empty);
+        return isInline || await blobs.WriteAsync(InputBlob, 0, input, flush: false) ? null : blobs.Problem;
+    }
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        using CancellationTokenRegistration registration = scope.NotifyOn(cancellationToken);
+        try
+        {
+            if (_watchdog is null)
+            {
+                await LaunchAsync(cancellationToken);
+            }
+
+            if (TaskSettings.GetReadyPort(task) is { } port)
+            {
+                await WaitForPortAsync(port, cancellationToken);
+            }
+        }
+        catch (Exception e) when (!ProgramWatchdog.IsTransient(e))
+        {
+            _mayHaveRun |= e is TaskExitException or TaskControllerException { Reason: StatusReason.ContainerUnhealthy };
+            Exit ??= _mayHaveRun ? ProgramWatchdog.ToExit(e) : TaskExits.Create(Outcome.FailedToStart, e.Message);
+
+            // Nothing else stops a task once it has failed.
+            await StopWatchingAsync();
+            while (_mayHaveRun && ProgramWatchdog.IsTransient(await scope.CallAsync(controller!.TerminateAsync)) && !IsCanceled())
+            {
+                await scope.UntilAsync(IsCanceled, retryDelay);
+            }
+
+            throw;
+        }
+
+        bool IsCanceled() => cancellationToken.IsCancellationRequested || scope.IsStopped;
+    }
+
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        ProgramWatchdog watchdog = _watchdog!;
+        using CancellationTokenRegistration registration = scope.NotifyOn(cancellationToken);
+        await scope.UntilAsync(() => Exit is not null || watchdog.Problem is not null || cancellationToken.IsCancellationRequested);
+        Exception? error = Exit switch
+        {
+            null => watchdog.Problem ?? new OperationCanceledException(cancellationToken),
+            { Outcome: Outcome.TimedOut } exit => new TaskExitException(exit.ExitCode, exit.Message),
+            _ => watchdog.Error,
+        };
+        watchdog.Problem = null;
+        if (error is not null)
+        {
+            throw error;
+        }
+    }
+
+    /// <summary>Frees the controller for a shutdown. Output is still captured.</summary>
+    public Task StopWatchingAsync()
+    {
+        IsStopping = true;
+        scope.Notify();
+        return _watching;
+    }
+
+    /// <summary>Collects the remaining output, and completes the record. Returns false if the agent stopped first.</summary>
+    public async Task<bool> FinishAsync(TaskExit exit)
+    {
+        record.Input = StoredBytes.Empty;
+        await StopWatchingAsync();
+        if (Output is null || record.Exit is not null)
+        {
+            return true;
+        }
+
+        TimeSpan elapsed = _watchdog is null ? TimeSpan.Zero : record.Started!.GetElapsed(scope.Time);
+        exit.Duration = Exit?.Duration ?? elapsed.ToDuration();
+        exit.Message = exit.Outcome == Outcome.Exited ? "" : exit.Message;
+        long length = -1;
+        while (_mayHaveRun && length != Output.Length)
+        {
+            length = Output.Length;
+            await scope.UntilAsync(() => _capturing.IsCompleted, exit.Outcome == Outcome.Canceled ? CanceledOutputTimeout : OutputTimeout);
+        }
+
+        if (scope.IsStopped)
+        {
+            return false;
+        }
+
+        _isDetached = true;
+        await Output.SealAsync(exit, _mayHaveRun);
+        return true;
+    }
+
+    private async Task LaunchAsync(CancellationToken cancellationToken)
+    {
+        if (_hasLostInput)
+        {
+            throw new TaskExitException("the node rebooted or lost its state while the task was starting");
+        }
+
+        if (Output is not null)
+        {
+            await AttachAsync(cancellationToken);
+        }
+
+        bool isOverdue = false;
+        StartTime launched = StartTime.Now(scope.Time);
+        Task<Exception?> starting = scope.CallAsync(controller!.StartAsync, () => isOverdue || cancellationToken.IsCancellationRequested);
+        scope.Own(starting);
+        isOverdue = !await scope.UntilAsync(() => starting.IsCompleted, record.Timeout + StartAllowance) && !scope.IsStopped;
+        scope.Notify();
+        Exception? error = await starting;
+        if (TaskOutcome.From(TaskOperation.Start, error).Kind != TaskOutcomeKind.Succeeded)
+        {
+            _mayHaveRun |= isOverdue || ProgramWatchdog.IsTransient(error);
+            Exit = isOverdue ? TaskExits.Create(Outcome.TimedOut, ProgramWatchdog.DescribeTimeout(record)) : null;
+            throw Exit is null ? error! : new TaskExitException(Exit.Message);
+        }
+
+        // A program that had already started keeps the time that was saved with STARTING.
+        if (error is null)
+        {
+            _launched = launched;
+            record.Started = StartTime.Now(scope.Time);
+        }
+
+        _mayHaveRun = true;
+        record.Input = StoredBytes.Empty;
+        Watch();
+    }
+
+    private async Task AttachAsync(CancellationToken cancellationToken)
+    {
+        // An earlier attempt's attachment may have broken along with its start.
+        _isDetached = true;
+        scope.Notify();
+        await _capturing;
+        byte[]? input = record.Input.BlobLength == 0 ? record.Input.Tail.ToByteArray() : await blobs.ReadAsync(InputBlob, 0, (int)record.Input.BlobLength);
+        if (input is null)
+        {
+            throw new TaskControllerException("the node cannot read the task's standard input back from its disk");
+        }
+
+        Capture(input);
+        await scope.UntilAsync(() => _isAttached || _attachError is not null || cancellationToken.IsCancellationRequested);
+        if (!_isAttached)
+        {
+            throw _attachError ?? new OperationCanceledException(cancellationToken);
+        }
+    }
+
+    private void Capture(ReadOnlyMemory<byte> input)
+    {
+        _isDetached = false;
+        _isAttached = false;
+        _attachError = null;
+        _capturing = Output is null ? Task.CompletedTask : CaptureAsync(Output, input);
+        scope.Own(_capturing);
+    }
+
+    private async Task CaptureAsync(ProgramOutput output, ReadOnlyMemory<byte> input)
+    {
+        for (int attempt = 1; !_isDetached && !scope.IsStopped; attempt++)
+        {
+            bool wasOver = IsOver;
+            _attachError = await scope.CallAsync(ReadAsync, () => _isDetached);
+            scope.Notify();
+            if (_attachError is null || (wasOver && !ProgramWatchdog.IsTransient(_attachError)))
+            {
+                return;
+            }
+
+            // Reattaching before the start would replace the input. An exit is worth an immediate retry.
+            await scope.UntilAsync(() => _isDetached || _watchdog is not null || IsOver);
+            await scope.UntilAsync(() => _isDetached || IsOver != wasOver, wasOver ? retryDelay : ExponentialBackoff.GetDelay(retryDelay, OutputTimeout, attempt));
+        }
+
+        async Task ReadAsync(CancellationToken token)
+        {
+            IAsyncEnumerable<ExecChunk> chunks = await ((ITaskAttachSource)controller!).AttachAsync(input, record.MaxOutput, token);
+            input = default;
+            scope.Mailbox.Post(() =>
+            {
+                _isAttached = true;
+                scope.Notify();
+            });
+            await output.CaptureAsync(chunks, token);
+        }
+    }
+
+    private void Watch()
+    {
+        _watchdog = new ProgramWatchdog(scope, record, retryDelay)
+        {
+            Wait = controller!.WaitAsync,
+            Kill = KillAsync,
+            GetRunTime = GetRunTime,
+            Save = Save,
+            IsGraceful = !TaskSettings.IsStandalone(task) || RuntimePlugins.NameOf(task) == RuntimePlugins.InProcess,
+        };
+        _watching = WatchAsync(_watchdog);
+        scope.Own(_watching);
+        scope.Notify();
+    }
+
+    private async Task WatchAsync(ProgramWatchdog watchdog)
+    {
+        TaskExit? exit = await watchdog.RunAsync(() => IsStopping);
+        Exit ??= exit;
+    }
+
+    // Executors may subtract wall-clock times, which are wrong if the clock was set in between.
+    private TimeSpan? GetRunTime()
+    {
+        TimeSpan? runTime = (controller as ITaskAttachSource)?.RunTime;
+        TimeSpan max = _launched?.GetElapsed(scope.Time) ?? record.Started!.GetElapsed(scope.Time) + StartAllowance;
+        return runTime >= TimeSpan.Zero && runTime <= max ? runTime : null;
+    }
+
+    private async Task KillAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await (TaskSettings.IsStandalone(task) ? controller!.TerminateAsync(cancellationToken) : controller!.ShutdownAsync(cancellationToken));
+        }
+        catch (Exception e) when (!ProgramWatchdog.IsTransient(e))
+        {
+            await controller!.TerminateAsync(cancellationToken);
+        }
+    }
+
+    private async Task WaitForPortAsync(int port, CancellationToken cancellationToken)
+    {
+        for (int attempt = 1; !IsDone(); attempt++)
+        {
+            Exception? error = await scope.CallAsync(ProbeAsync, IsDone);
+            if (error is null)
+            {
+                return;
+            }
+
+            if (error is SwarmException { Code: SwarmErrorCode.Unimplemented })
+            {
+                Exit ??= TaskExits.Create(Outcome.FailedToStart, $"the node cannot check port {port}: {error.Message}");
+            }
+
+            await scope.UntilAsync(IsDone, ExponentialBackoff.GetDelay(MinProbeDelay, MaxProbeDelay, attempt));
+        }
+
+        if (Exit is not { } exit)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        string early = $"the program exited with code {exit.ExitCode} before it listened on port {port}";
+        throw new TaskExitException(exit.ExitCode, exit.Outcome == Outcome.Exited ? early : exit.Message);
+
+        bool IsDone() => IsOver || cancellationToken.IsCancellationRequested;
+
+        async Task ProbeAsync(CancellationToken token)
+        {
+            TaskConnection connection = await ((ITaskConnectionSource)controller!).ConnectAsync(port, token);
+            await connection.DisposeAsync();
+        }
+    }
+}

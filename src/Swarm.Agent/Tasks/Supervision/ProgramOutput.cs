@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Tasks;
+
+/// <summary>Captures a program's output and result, and serves them to any number of readers. Runs in the agent's mailbox.</summary>
+internal sealed class ProgramOutput
+{
+    // Marks a reader's stream that cannot be delivered in full.
+    private const long Unreadable = long.MaxValue;
+
+    private readonly TaskScope _scope;
+    private readonly OutputSpool _output;
+    private readonly OutputSpool _error;
+
+    public ProgramOutput(TaskScope scope, TaskBlobs blobs, ProgramRecord record)
+    {
+        _scope = scope;
+        Record = record;
+        Result = record.Exit;
+        _output = Open($"{record.Key}-out", record.Output);
+        _error = Open($"{record.Key}-err", record.Error);
+
+        OutputSpool Open(string name, StoredBytes content)
+        {
+            // A running program's blobs are not flushed, so they can be trusted only within the same boot.
+            if (record.Exit is null && record.Started?.MayHaveRebooted(scope.Time) == false)
+            {
+                content = new StoredBytes(blobs.Recovered.GetValueOrDefault(name), ByteString.Empty);
+            }
+
+            return new OutputSpool(scope, blobs, name, record.MaxOutput, content);
+        }
+    }
+
+    public ProgramRecord Record { get; }
+
+    /// <summary>Gets the result, once it has been published.</summary>
+    public TaskExit? Result { get; private set; }
+
+    public int Readers { get; private set; }
+
+    public long Length => _output.Length + _error.Length;
+
+    /// <summary>Gets whether the executor has delivered all output.</summary>
+    public bool IsComplete { get; private set; }
+
+    /// <summary>Spools output from its first byte. Runs in the executor's mailbox, which it yields after every chunk.</summary>
+    public async Task CaptureAsync(IAsyncEnumerable<ExecChunk> chunks, CancellationToken cancellationToken)
+    {
+        _scope.Mailbox.Post(_output.Rewind);
+        _scope.Mailbox.Post(_error.Rewind);
+        await foreach (ExecChunk chunk in chunks)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await _scope.Mailbox.RunAsync(() => (chunk.Stream == LogStream.Stderr ? _error : _output).AppendAsync(chunk.Data));
+
+            // The append may have completed before it was awaited.
+            await Task.Yield();
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        await _scope.Mailbox.InvokeAsync(() => IsComplete = true);
+    }
+
+    /// <summary>Makes the output durable and completes the record. The caller persists the record, and then publishes it.</summary>
+    public async Task SealAsync(TaskExit exit, bool mayHaveRun)
+    {
+        bool isComplete = IsComplete || !mayHaveRun;
+        StoredBytes output = await _output.SealAsync();
+        Record.Error = await _error.SealAsync();
+        Record.Output = output;
+        exit.OutputTruncated = !isComplete || !_output.IsExact;
+        exit.ErrorTruncated = !isComplete || !_error.IsExact;
+        Record.Exit = exit;
+    }
+
+    public void Publish()
+    {
+        Result = Record.Exit;
+        _scope.Notify();
+    }
+
+    public async Task DeleteAsync()
+    {
+        await _output.DeleteAsync();
+        await _error.DeleteAsync();
+    }
+
+    public async Task ServeAsync(OutputPosition position, TaskChannel channel, CancellationToken closed)
+    {
+        long output = position.OutputOffset;
+        long error = position.ErrorOffset;
+        if (output < 0 || error < 0)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "output offsets cannot be negative");
+        }
+
+        Readers++;
+        try
+        {
+            while (HasData() || Result is null)
+            {
+                await _scope.UntilAsync(() => HasData() || Result is not null || closed.IsCancellationRequested);
+                if (Result is null)
+                {
+                    _scope.ThrowIfClosed(closed);
+                }
+
+                output = await SendAsync(_output, output, channel, closed);
+                error = await SendAsync(_error, error, channel, closed);
+            }
+        }
+        finally
+        {
+            Readers--;
+        }
+
+        TaskExit exit = Result.Clone();
+        exit.OutputTruncated |= output != _output.Length;
+        exit.ErrorTruncated |= error != _error.Length;
+        await channel.SendAsync(new TaskFrame { Exit = exit }, closed);
+
+        bool HasData() => output < _output.Length || error < _error.Length;
+    }
+
+    // Returns the reader's next offset.
+    private async Task<long> SendAsync(OutputSpool spool, long offset, TaskChannel channel, CancellationToken closed)
+    {
+        if (offset >= spool.Length)
+        {
+            return offset;
+        }
+
+        _scope.ThrowIfClosed(closed);
+        if (await spool.ReadAsync(offset) is not { } data)
+        {
+            return Unreadable;
+        }
+
+        await channel.SendAsync(spool == _error ? new TaskFrame { ErrorData = data } : new TaskFrame { Data = data }, closed);
+        return offset + data.Length;
+    }
+}

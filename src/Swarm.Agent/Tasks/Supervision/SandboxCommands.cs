@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
+
+namespace Swarm.Agent.Tasks;
+
+/// <summary>Runs one task's commands at most once per ID, and keeps their results. Runs only in the agent's mailbox.</summary>
+internal sealed class SandboxCommands
+{
+    internal const int MaxResults = 256;
+    private const int MaxRunning = 64;
+    private const long MaxResultBytes = 256 << 20;
+    private const int MaxEvictedIds = 10_000;
+
+    private readonly TaskScope _scope;
+    private readonly TaskBlobs _blobs;
+    private readonly ITaskController? _controller;
+    private readonly SwarmAgentOptions _options;
+    private readonly CommandJournal _journal;
+
+    // Finished commands are in order of completion.
+    private readonly OrderedDictionary<string, ProgramOutput> _commands = [];
+    private readonly Queue<string> _evicted = new();
+    private bool _isUnreadable;
+    private int _starting;
+
+    public SandboxCommands(TaskScope scope, TaskBlobs blobs, ITaskController? controller, SwarmAgentOptions options)
+    {
+        _scope = scope;
+        _blobs = blobs;
+        _controller = controller;
+        _options = options;
+        _journal = new CommandJournal(
+            blobs,
+            () => _evicted.Select(static key => new ProgramRecord { Key = key }).Concat(_commands.Values.Select(static c => c.Record))
+        );
+    }
+
+    public required Func<bool> IsTaskRunning { get; init; }
+
+    /// <summary>Gets whether stopping the agent now would lose track of a command.</summary>
+    public bool IsStarting => _starting > 0;
+
+    private IEnumerable<ProgramOutput> Running => _commands.Values.Where(static command => command.Result is null);
+
+    /// <summary>Resumes the commands of an earlier agent.</summary>
+    public async Task RecoverAsync(bool areBlobsListed)
+    {
+        List<ProgramRecord>? records = areBlobsListed ? await _journal.LoadAsync() : null;
+        _isUnreadable = records is null;
+        foreach (ProgramRecord record in records ?? [])
+        {
+            if (record.Fingerprint.Length == 0)
+            {
+                _evicted.Enqueue(record.Key);
+            }
+            else
+            {
+                _commands.Add(record.Key, new ProgramOutput(_scope, _blobs, record));
+            }
+        }
+
+        Evict();
+        Running.ToList().ForEach(command => _scope.Own(ResumeAsync(command)));
+    }
+
+    public async Task StartAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
+    {
+        ProgramRecord record = CreateRecord(start);
+        if (!CanStart(start.Id, record))
+        {
+            return;
+        }
+
+        await channel.SendAsync(new TaskFrame { Accepted = true }, closed);
+        ReadOnlyMemory<byte> input = await channel.ReadInputAsync(TaskSettings.MaxInputBytes, closed);
+        _scope.ThrowIfClosed(closed);
+
+        // Callers with the same ID upload side by side, so a stalled one blocks nobody. The first to finish starts the command.
+        if (!CanStart(start.Id, record))
+        {
+            return;
+        }
+
+        var command = new ProgramOutput(_scope, _blobs, record);
+        _commands.Add(record.Key, command);
+        Task<bool> saved = _journal.SaveAsync(record, flush: true);
+        _scope.Own(LaunchAsync(command, start.Program, input, saved));
+        await saved;
+    }
+
+    public ProgramOutput Get(string id) => Find(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"command '{id}' was not found");
+
+    public void Cancel(string id)
+    {
+        if (_commands.TryGetValue(GetKey(id), out ProgramOutput? command))
+        {
+            command.Record.KillReason ??= Outcome.Canceled;
+            _scope.Notify();
+        }
+    }
+
+    public void KillAll(Outcome reason)
+    {
+        foreach (ProgramOutput command in Running)
+        {
+            command.Record.KillReason ??= reason;
+        }
+
+        _scope.Notify();
+    }
+
+    private static string Hash(byte[] data) => Convert.ToHexStringLower(SHA256.HashData(data), 0, 16);
+
+    private static string GetKey(string id) => Hash(Encoding.UTF8.GetBytes(id));
+
+    private static ProgramRecord CreateRecord(CommandStart start)
+    {
+        double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
+        LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must have 1 to 256 characters");
+        LabelValues.Require(start.Program is { Command.Count: > 0, TerminalSize: null }, "a command needs a program, and cannot have a terminal");
+        LabelValues.Require(seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds, "a command's timeout must be positive, and at most 30 days");
+        LabelValues.Require(start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes, "a command's output limit must be from 0 to 1 GiB");
+        return new ProgramRecord
+        {
+            Key = GetKey(start.Id),
+            Fingerprint = Hash(start.ToByteArray()),
+            Timeout = TimeSpan.FromMilliseconds(Math.Max(1, Math.Round(seconds * 1000))),
+            MaxOutput = start.MaxOutputBytes,
+        };
+    }
+
+    private ProgramOutput? Find(string id)
+    {
+        string key = GetKey(id);
+        if (_commands.TryGetValue(key, out ProgramOutput? command))
+        {
+            return command;
+        }
+
+        if (_isUnreadable)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the node cannot tell whether command '{id}' has run: {_blobs.Problem}");
+        }
+
+        return _evicted.Contains(key)
+            ? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"command '{id}' has already run, and its result was discarded. Use a new ID to run it again")
+            : null;
+    }
+
+    // Returns false if the command already exists.
+    private bool CanStart(string id, ProgramRecord record)
+    {
+        if (Find(id) is { } existing)
+        {
+            if (existing.Record.Fingerprint != record.Fingerprint)
+            {
+                throw new SwarmException(SwarmErrorCode.AlreadyExists, $"command '{id}' already exists with a different program, input or limits");
+            }
+
+            return false;
+        }
+
+        if (!IsTaskRunning())
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the task is not running") { Reason = TaskChannel.TaskStoppedReason };
+        }
+
+        if (Running.Count() >= MaxRunning)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"the sandbox is already running {MaxRunning} commands. Wait for one, or cancel it");
+        }
+
+        return true;
+    }
+
+    private async Task LaunchAsync(ProgramOutput command, ExecStart program, ReadOnlyMemory<byte> input, Task<bool> saved)
+    {
+        ProgramRecord record = command.Record;
+        ITaskCommand? handle = null;
+        string executorId = "";
+        _starting++;
+        Exception? error = await saved
+            ? await _scope.CallAsync(StartInExecutorAsync)
+            : new TaskControllerException($"the node cannot record the command: {_blobs.Problem}");
+        _starting--;
+        _scope.Notify();
+        if (handle is not null)
+        {
+            record.ExecutorId = executorId;
+            record.Started = StartTime.Now(_scope.Time);
+            _scope.Own(_journal.SaveAsync(record));
+            _scope.Own(WatchAsync(command, handle));
+        }
+        else if (!_scope.IsStopped)
+        {
+            // A lost connection to the executor leaves it open whether the program started.
+            Outcome outcome = ProgramWatchdog.IsTransient(error) ? Outcome.NodeLost : Outcome.FailedToStart;
+            await FinishAsync(command, TaskExits.Create(outcome, error!.Message));
+        }
+
+        async Task StartInExecutorAsync(CancellationToken token)
+        {
+            handle = _controller switch
+            {
+                ITaskCommandSource source => await source.StartCommandAsync(program, input, record.MaxOutput, token),
+                ITaskExecSource source => await ExecCommand.StartAsync(source, program, input, token),
+                _ => throw new TaskControllerException("the task's executor cannot run commands"),
+            };
+            executorId = handle.Id ?? "";
+        }
+    }
+
+    private async Task ResumeAsync(ProgramOutput command)
+    {
+        ITaskCommand? handle = null;
+        while (_controller is ITaskCommandSource source && command.Record.ExecutorId is { Length: > 0 } id && !_scope.IsStopped)
+        {
+            if (!ProgramWatchdog.IsTransient(await _scope.CallAsync(async token => handle = await source.FindCommandAsync(id, token))))
+            {
+                break;
+            }
+
+            await _scope.UntilAsync(static () => false, _options.RetryDelay);
+        }
+
+        if (handle is not null)
+        {
+            await WatchAsync(command, handle);
+        }
+        else if (!_scope.IsStopped)
+        {
+            await FinishAsync(command, TaskExits.Create(Outcome.NodeLost, "the node restarted, and lost track of the command"));
+        }
+    }
+
+    private async Task WatchAsync(ProgramOutput command, ITaskCommand handle)
+    {
+        bool hasRead = false;
+        var watchdog = new ProgramWatchdog(_scope, command.Record, _options.RetryDelay)
+        {
+            Wait = WaitAsync,
+            Kill = handle.KillAsync,
+            Save = () => _journal.SaveAsync(command.Record),
+        };
+        if (await watchdog.RunAsync(static () => false) is { } exit)
+        {
+            await FinishAsync(command, exit);
+        }
+
+        await _scope.CleanUpAsync(async () => await handle.DisposeAsync());
+
+        async Task WaitAsync(CancellationToken token)
+        {
+            try
+            {
+                if (!hasRead)
+                {
+                    hasRead = true;
+                    await command.CaptureAsync(handle.ReadOutputAsync(token), token);
+                }
+            }
+            catch (Exception) when (!token.IsCancellationRequested)
+            {
+                // The result is flagged as truncated, but can still have an exit code.
+            }
+
+            int exitCode = await handle.WaitAsync(token);
+            if (exitCode != 0)
+            {
+                throw new TaskExitException(exitCode, exitCode == TaskExitException.UnknownExitCode ? "the exit code is unknown" : "");
+            }
+        }
+    }
+
+    private async Task FinishAsync(ProgramOutput command, TaskExit exit)
+    {
+        await command.SealAsync(exit, mayHaveRun: exit.Outcome != Outcome.FailedToStart);
+
+        // This needs no flush. If the record is lost, the command is reported as lost, and still never runs again.
+        await _journal.SaveAsync(command.Record);
+        _commands.Remove(command.Record.Key);
+        _commands.Add(command.Record.Key, command);
+        command.Publish();
+        Evict();
+    }
+
+    // Evictions are not logged, because recovery repeats them.
+    private void Evict()
+    {
+        List<ProgramOutput> finished = [.. _commands.Values.Where(static command => command.Result is not null)];
+        int count = finished.Count;
+        long bytes = finished.Sum(static command => command.Length);
+        foreach (ProgramOutput oldest in finished.SkipLast(1).Where(static command => command.Readers == 0))
+        {
+            if (count > MaxResults || (bytes > MaxResultBytes && oldest.Length > StoredBytes.MaxInlineBytes))
+            {
+                count--;
+                bytes -= oldest.Length;
+                _commands.Remove(oldest.Record.Key);
+                _evicted.Enqueue(oldest.Record.Key);
+                _scope.Own(oldest.DeleteAsync());
+            }
+        }
+
+        while (_evicted.Count > MaxEvictedIds)
+        {
+            _evicted.Dequeue();
+        }
+    }
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
+
+namespace Swarm.Agent.Tasks;
+
+/// <summary>
+/// Provides what runs, sandboxes and tasks with a timeout need beyond the ordinary task life cycle, and persists its state along with the
+/// task's status. Runs only in the agent's mailbox.
+/// </summary>
+internal sealed class TaskSupervisor(TaskManagerMachine machine, TaskScope scope, TaskBlobs blobs, StateWriter writer, SwarmAgentOptions options, ByteString data)
+{
+    private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan CommandStartTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ProgramRecord _record = data.IsEmpty
+        ? new ProgramRecord { Timeout = TaskSettings.GetTimeout(machine.Task), MaxOutput = TaskSettings.GetMaxOutput(machine.Task) ?? 0 }
+        : ProgramRecord.Decode(data);
+
+    private readonly bool _isRecovered = machine.Status.State >= TaskState.Starting;
+    private SandboxCommands? _commands;
+    private InputDelivery? _delivery;
+    private StoredTask _latest = new(machine.Task, machine.Status, !machine.IsUnassigned);
+    private bool _isCheckpointDue;
+
+    /// <summary>Gets the main program. Available after <see cref="BeginAsync"/>.</summary>
+    public MainProgram Program { get; private set; } = null!;
+
+    public static bool IsNeeded(ClusterTask task) => TaskSettings.IsStandalone(task) || TaskSettings.GetTimeout(task) is not null;
+
+    /// <summary>Call after every change to the task's state machine.</summary>
+    public void Notify() => scope.Notify();
+
+    public async Task BeginAsync(ITaskController? controller, Action<Action<TaskManagerMachine>> update)
+    {
+        bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
+        Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
+        _commands = new SandboxCommands(scope, blobs, controller, options)
+        {
+            IsTaskRunning = () => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false },
+        };
+        if (_isRecovered)
+        {
+            Program.Recover(machine.Status.State);
+            await _commands.RecoverAsync(areBlobsListed);
+        }
+        else if (FindMissingAbility(controller) is { } ability)
+        {
+            machine.Reject($"the executor '{RuntimePlugins.NameOf(machine.Task)}' cannot {ability}", scope.Time.GetUtcNow());
+        }
+
+        // A terminal status has no result if it came from a manager after the store was lost.
+        if (machine.HasEnded && Program.Output is { Result: null })
+        {
+            await SaveAsync(_latest);
+        }
+
+        _delivery = new InputDelivery(scope, machine, controller, Program, update);
+        scope.Notify();
+    }
+
+    public async Task ServeAsync(TaskRequest request, TaskChannel channel, CancellationToken closed)
+    {
+        using CancellationTokenRegistration registration = scope.NotifyOn(closed);
+        await scope.UntilAsync(() => _delivery is not null || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+        switch (request.OperationCase)
+        {
+            case TaskRequest.OperationOneofCase.Start:
+                await _delivery!.ServeAsync(channel, closed);
+                break;
+            case TaskRequest.OperationOneofCase.StartCommand:
+                await scope.UntilAsync(() => machine.Status.State >= TaskState.Running || closed.IsCancellationRequested);
+                scope.ThrowIfClosed(closed);
+                await _commands!.StartAsync(request.StartCommand, channel, closed);
+                break;
+            case TaskRequest.OperationOneofCase.CancelCommand:
+                _commands!.Cancel(request.CancelCommand);
+                break;
+            default:
+                await GetOutput(request.ReadOutput.CommandId).ServeAsync(request.ReadOutput, channel, closed);
+                break;
+        }
+    }
+
+    /// <summary>Call before stopping the task.</summary>
+    public Task PrepareToStopAsync()
+    {
+        _commands!.KillAll(Outcome.Canceled);
+        return Program.StopWatchingAsync();
+    }
+
+    /// <summary>Saves a status. Returns false if the agent stopped first.</summary>
+    /// <remarks>
+    /// A run waits for just two writes: STARTING, so that it starts at most once, and its result. Any other state can be recovered from the
+    /// executor, and is written only if it lasts.
+    /// </remarks>
+    public async Task<bool> SaveAsync(StoredTask value)
+    {
+        ClusterTaskStatus status = value.Status!;
+        if (status.State.IsTerminal())
+        {
+            return Program.Output?.Result is not null || await FinishAsync(value, TaskExits.Of(status));
+        }
+
+        _latest = value;
+        if (status.State == TaskState.Starting)
+        {
+            _record.Started ??= StartTime.Now(scope.Time);
+        }
+
+        if (Program.Output is null || _isRecovered || status.State == TaskState.Starting || machine.MustStop)
+        {
+            return await WriteAsync();
+        }
+
+        if (!_isCheckpointDue)
+        {
+            _isCheckpointDue = true;
+            scope.Own(CheckpointAsync());
+        }
+
+        return true;
+    }
+
+    /// <summary>Stops all work on the task, and fails its clients' operations. The programs keep running.</summary>
+    public async Task DetachAsync()
+    {
+        await scope.UntilAsync(() => _commands?.IsStarting != true, CommandStartTimeout);
+        await scope.StopAsync(isRemoved: false);
+    }
+
+    /// <summary>Stops all work on the task, and deletes its blobs.</summary>
+    public async Task RemoveAsync()
+    {
+        await scope.StopAsync(isRemoved: true);
+        await blobs.DeleteAsync(name: null);
+    }
+
+    private ProgramOutput GetOutput(string commandId) =>
+        commandId.Length > 0
+            ? _commands!.Get(commandId)
+            : Program.Output ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "only runs capture their output. Read the task's logs instead");
+
+    private string? FindMissingAbility(ITaskController? controller) =>
+        controller switch
+        {
+            not ITaskAttachSource when Program.Output is not null => "capture output, which runs require",
+            not ITaskConnectionSource when TaskSettings.GetReadyPort(machine.Task) is not null => "connect to a task's readiness port",
+            _ => null,
+        };
+
+    private async Task<bool> FinishAsync(StoredTask value, TaskExit exit)
+    {
+        _isCheckpointDue = false;
+        _commands!.KillAll(exit.Outcome == Outcome.NodeLost ? Outcome.NodeLost : Outcome.Canceled);
+        if (!await Program.FinishAsync(exit))
+        {
+            return false;
+        }
+
+        _latest = value;
+        if (!await WriteAsync())
+        {
+            return false;
+        }
+
+        Program.Output?.Publish();
+        return true;
+    }
+
+    private async Task CheckpointAsync()
+    {
+        if (!await scope.UntilAsync(() => !_isCheckpointDue, CheckpointDelay))
+        {
+            await WriteAsync();
+        }
+    }
+
+    private Task<bool> WriteAsync()
+    {
+        _isCheckpointDue = false;
+        scope.Notify();
+        return writer.WriteAsync(new TaskStateWrite(machine.Task.Id, _latest with { Data = _record.Encode() }));
+    }
+}
