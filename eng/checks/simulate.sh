@@ -19,6 +19,8 @@
 #                                        With SWARM_RAFT_SIM_ONLY=WithLostDirectories, it runs only the second kind
 #   rollouts FIRST_SEED SEEDS [ACTIONS]  complete host programs that a model of Kubernetes replaces, adds and removes, under all other faults
 #                                        (default: 20,000 seeds). One seed and ACTIONS: as for managers
+#   sandboxes FIRST_SEED SEEDS [ACTIONS] runs, commands and a warm pool under crashes, power cuts, partitions and clock jumps (default: 300 seeds).
+#                                        One seed and ACTIONS: as for managers
 #   two-clusters FIRST_SEED SEEDS        two clusters behind one name, under faults and commands; one of them must stop (default: 200 seeds)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -86,6 +88,13 @@ simulate_rollouts() {
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
   build_and_test tests/Swarm.Hosting.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
+}
+
+simulate_sandboxes() {
+  seeds "${1:-1}" "${2:-300}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedSandboxTests.RandomFaults*'
 }
 
 simulate_two_clusters() {

@@ -306,6 +306,7 @@ public sealed class TestCluster : IAsyncDisposable
             await StopAsync(node);
         }
 
+        _nodes.ForEach(static node => node.Engine?.Dispose());
         _mailboxes.ThrowIfFailed();
     }
 
@@ -399,8 +400,10 @@ public sealed class TestCluster : IAsyncDisposable
 
         TestNodeHost? program = _options.ConfigureNode is { } configure
             ? new TestNodeHost(options, dependencies, builder =>
-                configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)))
-            )
+            {
+                builder.Services.AddSingleton(node.Engine ??= new FakeContainerEngine(_mailboxes, _mailboxes.Time));
+                configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)));
+            })
             : null;
         SwarmNode started = program?.Node ?? new SwarmNode(options, dependencies);
         node.Started(started, process, program);

@@ -57,6 +57,9 @@ public sealed class TestClusterNode
 
     internal InMemoryTaskStateStore Tasks { get; } = new();
 
+    // Fake containers keep running while their node is stopped or killed.
+    internal FakeContainerEngine? Engine { get; set; }
+
     internal void Started(SwarmNode node, TestNodeProcess process, TestNodeHost? program)
     {
         Node = node;

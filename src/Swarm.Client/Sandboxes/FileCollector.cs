@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
@@ -15,6 +14,17 @@ internal sealed class FileCollector(RunOptions options)
     public Dictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
 
     public Dictionary<string, string> Skipped { get; } = new(StringComparer.Ordinal);
+
+    public static void CheckLocalNames(IEnumerable<string> roots)
+    {
+        if (roots.Distinct().GroupBy(GetLocalName).FirstOrDefault(static group => group.Count() > 1) is { } clash)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{string.Join("' and '", clash)}' would overwrite each other in the output directory. Collect a common parent instead"
+            );
+        }
+    }
 
     public async Task CollectAsync(string root, IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken)
     {
@@ -39,7 +49,7 @@ internal sealed class FileCollector(RunOptions options)
                 }
             }
         }
-        catch (SwarmException e) when (e is { Code: SwarmErrorCode.NotFound or SwarmErrorCode.InvalidArgument, Reason: not TaskChannel.TaskGoneReason })
+        catch (SwarmException e) when (!SandboxSession.IsInterruption(e))
         {
             Skipped[root] = e.Message;
         }
@@ -48,6 +58,8 @@ internal sealed class FileCollector(RunOptions options)
             Skipped[root] = "collection stopped at a path that is too long for the local disk";
         }
     }
+
+    private static string GetLocalName(string root) => Path.GetFileName(root.TrimEnd('/'));
 
     private string? FindExceededLimit(TaskFile file) =>
         file switch
@@ -62,7 +74,7 @@ internal sealed class FileCollector(RunOptions options)
     {
         if (options.OutputDirectory is { } directory)
         {
-            return await LocalFiles.SaveAsync(file, Path.Join(directory, Path.GetFileName(root.TrimEnd('/'))), cancellationToken);
+            return await LocalFiles.SaveAsync(file, Path.Join(directory, GetLocalName(root)), cancellationToken);
         }
 
         if (file.Kind == TaskFileKind.File)

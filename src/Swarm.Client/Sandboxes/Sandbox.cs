@@ -91,6 +91,12 @@ public partial class Sandbox
             await _session.OnRunningTaskAsync(() => SendAsync(new() { StartCommand = start }, options.Input, cancellationToken), cancellationToken);
             hasStarted = true;
             await _session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
+
+            // A node that returns too late is told to stop the sandbox. Only the managers know that this is a loss.
+            if (output.ToResult().Outcome == RunOutcome.Canceled && await _session.TryRefreshAsync(cancellationToken))
+            {
+                _session.ThrowIfGone();
+            }
         }
         catch (SandboxStoppedException e) when (hasStarted)
         {
@@ -176,6 +182,11 @@ public partial class Sandbox
     private CommandStart CreateCommand(IReadOnlyList<string> command, CommandOptions options)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Input.Length, TaskSettings.MaxInputBytes);
+        if (options.Id is "" || options.Environment.Keys.Any(static name => name.Length == 0 || name.Contains('=', StringComparison.Ordinal)))
+        {
+            throw new ArgumentException("The ID and environment variable names must not be empty, and names must not contain '='.", nameof(options));
+        }
+
         return new CommandStart
         {
             Id = options.Id ?? SystemIdGenerator.Instance.NewId(),
@@ -210,6 +221,13 @@ public partial class Sandbox
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => inner.ReadAsync(buffer, cancellationToken);
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => inner.WriteAsync(buffer, cancellationToken);
+
+        // Unlike Dispose, this waits for written bytes to reach the node.
+        public override async ValueTask DisposeAsync()
+        {
+            await inner.DisposeAsync();
+            await base.DisposeAsync();
+        }
 
         protected override void Dispose(bool disposing)
         {

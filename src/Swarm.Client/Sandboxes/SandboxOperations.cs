@@ -129,6 +129,11 @@ public class SandboxOperations
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
         SandboxSpec spec = await BuildAsync(run, isRun: true, cancellationToken);
+        if (options.OutputDirectory is not null)
+        {
+            FileCollector.CheckLocalNames(run.CollectedPaths);
+        }
+
         if (options.Id is not null)
         {
             ArgumentException.ThrowIfNullOrEmpty(options.Id);

@@ -13,6 +13,8 @@ namespace Swarm.Client;
 /// </summary>
 internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 {
+    private const int MaxExitPolls = 6;
+
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(2);
 
@@ -21,6 +23,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SandboxReference _reference = new() { Id = created.Id, TaskId = created.TaskId };
+    private readonly Lock _gate = new();
     private volatile SandboxInfo _info = created;
 
     public ApiCalls Calls => calls;
@@ -135,8 +138,12 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
         catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
         {
-            // The node knows first, so give its report time to reach the managers.
-            await RefreshAsync(Info.Version, cancellationToken);
+            // The node knows first, so give its report time to reach the managers. Other changes, such as its return, can come first.
+            for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
+            {
+                await RefreshAsync(Info.Version, cancellationToken);
+            }
+
             ThrowIfStopped();
             throw new SandboxStoppedException($"{Name} has stopped", e);
         }
@@ -190,7 +197,12 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     {
         try
         {
-            _info = await ApiCalls.CallAsync(call);
+            SandboxInfo info = await ApiCalls.CallAsync(call);
+            lock (_gate)
+            {
+                // Responses can overtake each other, and a stale one must not revive a lost sandbox.
+                _info = info.Version >= _info.Version ? info : _info;
+            }
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {

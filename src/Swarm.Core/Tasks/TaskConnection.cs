@@ -45,6 +45,19 @@ public abstract class TaskConnection : Stream
     public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
+    /// <inheritdoc/>
+    public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
+    {
+        // The base implementation leaves the caller's mailbox.
+        ValidateCopyToArguments(destination, bufferSize);
+        byte[] buffer = new byte[bufferSize];
+        int count;
+        while ((count = await ReadAsync(buffer, cancellationToken)) > 0)
+        {
+            await destination.WriteAsync(buffer.AsMemory(0, count), cancellationToken);
+        }
+    }
+
 #pragma warning disable VSTHRD002, RS0030 // Database drivers and StreamWriter expect a network stream to support blocking calls.
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => Task.Run(() => ReadAsync(buffer, offset, count)).GetAwaiter().GetResult();

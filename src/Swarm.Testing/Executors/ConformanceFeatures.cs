@@ -37,6 +37,18 @@ public enum ConformanceFeatures
     /// <summary>Work can end without a stop request: with success, or with an error. The executor needs no exit codes.</summary>
     Ends = 256,
 
+    /// <summary>Controllers implement <see cref="ITaskAttachSource"/>. Its cases also need <see cref="Exits"/>.</summary>
+    Attach = 512,
+
+    /// <summary>Controllers implement <see cref="ITaskFileSource"/>.</summary>
+    Files = 1024,
+
+    /// <summary>Controllers implement <see cref="ITaskConnectionSource"/>.</summary>
+    Connections = 2048,
+
+    /// <summary>Controllers implement <see cref="ITaskCommandSource"/>.</summary>
+    Commands = 4096,
+
     /// <summary>All features.</summary>
-    All = Exits | Logs | Ports | Adoption | Resources | Kill | Limits | Secrets | Ends,
+    All = Exits | Logs | Ports | Adoption | Resources | Kill | Limits | Secrets | Ends | Attach | Files | Connections | Commands,
 }

@@ -50,4 +50,24 @@ public sealed record ConformanceWork
     /// True if the runtime can never run this specification, for example because the program does not exist. Prepare must fail.
     /// </summary>
     public bool CannotBePrepared { get; init; }
+
+    /// <summary>
+    /// True if the work first copies its standard input to its standard output. Needs <see cref="ConformanceFeatures.Attach"/> or
+    /// <see cref="ConformanceFeatures.Commands"/>, and is combined with <see cref="ErrorLines"/> and <see cref="ExitCode"/>.
+    /// </summary>
+    public bool EchoesInput { get; init; }
+
+    /// <summary>The relative path of a file to copy to standard output, or null. Needs <see cref="ConformanceFeatures.Files"/>.</summary>
+    public string? PrintsFile { get; init; }
+
+    /// <summary>
+    /// The relative path at which the work creates a symbolic link to <c>.</c>, or null. Needs <see cref="ConformanceFeatures.Files"/>.
+    /// </summary>
+    public string? CreatesLink { get; init; }
+
+    /// <summary>
+    /// An unpublished TCP port on which the work echoes concurrent connections until end-of-file, or null. Needs
+    /// <see cref="ConformanceFeatures.Connections"/>.
+    /// </summary>
+    public int? EchoPort { get; init; }
 }

@@ -21,6 +21,7 @@ public sealed class ExecutorConformance
         CrashCases.AddTo(cases);
         LogCases.AddTo(cases);
         StatusCases.AddTo(cases);
+        StreamCases.AddTo(cases);
         Cases = cases.Cases;
     }
 

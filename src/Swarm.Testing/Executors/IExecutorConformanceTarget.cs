@@ -51,6 +51,16 @@ public interface IExecutorConformanceTarget
     /// set up, for example after it ignores stop requests.</returns>
     TaskSpec BuildSpec(string taskId, ConformanceWork work);
 
+    /// <summary>Creates a command to run inside a task. Required for <see cref="ConformanceFeatures.Commands"/>.</summary>
+    /// <param name="work">What the command must do. <see cref="ObserveAsync"/> must not count it.</param>
+    /// <returns>The program and its arguments.</returns>
+    IReadOnlyList<string> BuildCommand(ConformanceWork work) =>
+        throw new NotSupportedException("Implement BuildCommand, or remove ConformanceFeatures.Commands from the target.");
+
+    /// <summary>Gets a TCP port that is free inside a task. Implement this if tasks share the machine's network.</summary>
+    /// <returns>The port. Default: 18081.</returns>
+    int GetFreePort() => 18081;
+
     /// <summary>
     /// Observes the work of a task from outside. For example, counts processes, reads a file that the work writes, or queries a daemon.
     /// </summary>

@@ -57,7 +57,8 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         var container = new ContainerSpec
         {
             Image = work.CannotBePrepared ? "No Such:Reference" : PrivateEngine.Image,
-            Command = { "/bin/sh", "-c", Script(work) },
+            Command = { "/bin/sh", "-c", Script(work, $"{Inside}/all") },
+            OpenStdin = work.EchoesInput,
             Mounts =
             {
                 new Api.Mount
@@ -94,6 +95,8 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         return task;
     }
 
+    public IReadOnlyList<string> BuildCommand(ConformanceWork work) => ["/bin/sh", "-c", Script(work, "/dev/null")];
+
     public async ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         var desired = new ContainersListParameters
@@ -121,10 +124,14 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         }
     }
 
-    private static string Script(ConformanceWork work)
+    private static string Script(ConformanceWork work, string startsFile)
     {
         // The first process of a container ignores signals without a handler.
         var script = new StringBuilder(work.IgnoresStop ? "trap '' TERM\n" : "trap 'exit 0' TERM\n");
+        script.Append(work.EchoesInput ? "cat\n" : "");
+        script.Append(work.PrintsFile is { } file ? $"cat {file}\n" : "");
+        script.Append(work.CreatesLink is { } link ? $"ln -s . {link}\n" : "");
+        script.Append(work.EchoPort is { } echoPort ? $"busybox nc -ll -p {echoPort} -e cat &\n" : "");
         foreach (string line in work.OutputLines)
         {
             script.Append(CultureInfo.InvariantCulture, $"printf '%s\\n' '{line}'\n");
@@ -136,7 +143,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         }
 
         script.Append(work.Port is { } port ? string.Create(CultureInfo.InvariantCulture, $"httpd -p {port} -h /tmp\n") : "");
-        script.Append(CultureInfo.InvariantCulture, $"echo started >> {Inside}/all\n");
+        script.Append(CultureInfo.InvariantCulture, $"echo started >> {startsFile}\n");
         script.Append(
             work switch
             {

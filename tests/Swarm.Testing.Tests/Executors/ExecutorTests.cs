@@ -13,6 +13,16 @@ public sealed class ExecutorTests
 
     public static TheoryData<string> FolderCases => ConformanceRun.Names(new FolderTarget());
 
+    public static TheoryData<string> FakeContainerCases => ConformanceRun.Names(new FakeContainerTarget());
+
+    [Theory]
+    [MemberData(nameof(FakeContainerCases))]
+    public async Task FakeContainers_KeepTheContract(string name)
+    {
+        using var target = new FakeContainerTarget();
+        await ConformanceRun.RunAsync(target, name);
+    }
+
     [Theory]
     [Level(TestLevel.Long)]
     [MemberData(nameof(ProcessCases))]

@@ -70,6 +70,10 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
         return task;
     }
 
+    public IReadOnlyList<string> BuildCommand(ConformanceWork work) => ["/bin/sh", "-c", Script("commands", work)];
+
+    public int GetFreePort() => TestPorts.Take();
+
     public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         string file = Seen(task.Id);
@@ -97,6 +101,10 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
     {
         var script = new StringBuilder();
         script.Append(work.IgnoresStop ? "trap '' TERM\n" : "");
+        script.Append(work.EchoesInput ? "cat\n" : "");
+        script.Append(work.PrintsFile is { } file ? $"cat {file}\n" : "");
+        script.Append(work.CreatesLink is { } link ? $"ln -s . {link}\n" : "");
+        script.Append(work.EchoPort is { } echoPort ? $"busybox nc -ll -p {echoPort} -e cat &\n" : "");
         foreach (string line in work.OutputLines)
         {
             script.Append(CultureInfo.InvariantCulture, $"printf '%s\\n' '{line}'\n");

@@ -6,8 +6,12 @@ using Swarm.Runtime;
 namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for a simulated executor whose tasks exist only in memory. It has at most one fault.</summary>
-internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = ConformanceFeatures.All) : IExecutorConformanceTarget
+internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = ModelTarget.Modeled) : IExecutorConformanceTarget
 {
+    internal const ConformanceFeatures Modeled =
+        ConformanceFeatures.All
+        & ~(ConformanceFeatures.Attach | ConformanceFeatures.Files | ConformanceFeatures.Connections | ConformanceFeatures.Commands);
+
     private readonly SortedDictionary<string, ModelItem> _world = new(StringComparer.Ordinal);
     private int _epoch;
 
@@ -16,7 +20,7 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Co
 
     // With fewer features, the fault can be correct behaviour.
     public TimeSpan Timeout =>
-        TimeSpan.FromSeconds(fault == Fault.None || features != ConformanceFeatures.All ? TestLimits.HangSeconds : 1);
+        TimeSpan.FromSeconds(fault == Fault.None || features != Modeled ? TestLimits.HangSeconds : 1);
 
     public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ModelExecutor(_world, fault, ++_epoch));
 

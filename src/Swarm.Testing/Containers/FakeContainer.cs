@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+using Swarm.Runtime;
+
+namespace Swarm.Testing;
+
+/// <summary>A container of a <see cref="FakeContainerEngine"/>, from its creation until its removal. Thread-safe.</summary>
+internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask definition, FakeImage image, IReadOnlyList<string> variables)
+{
+    private readonly List<FakeProcess> _processes = [];
+    private bool _isStopped;
+
+    public FakeContainerEngine Engine => engine;
+
+    public ClusterTask Definition => definition;
+
+    public FakeMonitor Monitor { get; } = new();
+
+    public FakeFileSystem FileSystem { get; } = new(definition.Spec.Container.Dir);
+
+    /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
+    public FakeProcess[] Processes => Monitor.Read(_processes.ToArray);
+
+    public FakeProcess? MainProcess => Monitor.Read(() => _processes.Count > 0 ? _processes[0] : null);
+
+    public void Start(ReadOnlyMemory<byte> input, long maxOutputBytes) =>
+        Monitor.Change(() =>
+        {
+            if (_processes.Count > 0)
+            {
+                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {definition.Id} is already started");
+            }
+
+            Api.ContainerSpec spec = definition.Spec.Container;
+            var main = new FakeProcess(this, [.. spec.Command, .. spec.Args], variables, input, maxOutputBytes);
+            main.Stopping.Register(() => Stop(FakeProcess.KilledExitCode));
+            _processes.Add(main);
+            main.Start(image.Program);
+        });
+
+    public FakeProcess StartCommand(Api.Ext.ExecStart start, ReadOnlyMemory<byte> input, long maxOutputBytes)
+    {
+        var command = new FakeProcess(this, [.. start.Command], variables.Concat(start.Env), input, maxOutputBytes);
+        Monitor.Change(() =>
+        {
+            if (_processes is not [{ Exit: null }, ..])
+            {
+                throw new TaskControllerException($"task {definition.Id} is not running");
+            }
+
+            _processes.Add(command);
+            command.Start(image.Program);
+        });
+        return command;
+    }
+
+    /// <summary>Waits for the main program to start. Returns null if the container is stopped first.</summary>
+    public async Task<FakeProcess?> WaitForStartAsync(CancellationToken cancellationToken)
+    {
+        await Monitor.WaitAsync(() => _processes.Count > 0 || _isStopped, cancellationToken);
+        return MainProcess;
+    }
+
+    public void Stop(int exitCode)
+    {
+        Monitor.Change(() => _isStopped = true);
+
+        // The main program goes last, because its exit kills the commands with a different code.
+        foreach (FakeProcess process in Enumerable.Reverse(Processes))
+        {
+            process.Stop(exitCode);
+        }
+    }
+}

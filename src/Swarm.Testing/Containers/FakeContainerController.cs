@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Internal;
+
+namespace Swarm.Testing;
+
+/// <summary>Controls one fake container. Everything that survives a restart of the node is kept in the engine.</summary>
+internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
+    : TaskControllerBase(task),
+        ITaskAttachSource,
+        ITaskCommandSource,
+        ITaskConnectionSource,
+        ITaskFileSource,
+        ITaskLogSource,
+        ITaskProgressSource,
+        ITaskUsageSource,
+        IContainerStatusSource
+{
+    private const long MaxLogBytes = 16 << 20;
+
+    private ReadOnlyMemory<byte> _input;
+    private long _maxOutputBytes = MaxLogBytes;
+
+    public TimeSpan? RunTime => Container?.MainProcess?.Exit?.RunTime;
+
+    public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
+
+    private FakeContainer? Container => engine.Find(Definition.Id);
+
+    private FakeContainer PreparedContainer => Container ?? throw new TaskControllerException($"task {Definition.Id} has no container");
+
+    private FakeFileSystem FileSystem =>
+        Container?.FileSystem ?? throw new SwarmException(SwarmErrorCode.NotFound, $"task {Definition.Id} has no container");
+
+    public Task<IAsyncEnumerable<ExecChunk>> AttachAsync(ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default)
+    {
+        _input = input;
+        _maxOutputBytes = maxOutputBytes;
+        return Task.FromResult(ReadMainOutputAsync(PreparedContainer, cancellationToken));
+    }
+
+    public async Task<ITaskCommand> StartCommandAsync(ExecStart start, ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default)
+    {
+        FakeProcess? process = null;
+        await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input, maxOutputBytes), cancellationToken);
+        return new Command(process!, hasOutput: true);
+    }
+
+    public Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default)
+    {
+        FakeProcess? process = int.TryParse(id, CultureInfo.InvariantCulture, out int index) ? Container?.Processes.ElementAtOrDefault(index) : null;
+        return Task.FromResult<ITaskCommand?>(
+            process is null or { Exit.Code: TaskExitException.UnknownExitCode } ? null : new Command(process, !engine.LosesCommandOutput)
+        );
+    }
+
+    public async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
+    {
+        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        return Container?.Processes.Select(process => process.TryConnect(port)).FirstOrDefault(static connection => connection is not null)
+            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"nothing is listening on port {port}. Call FakeProcess.Listen");
+    }
+
+    public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
+    {
+        await foreach (TaskFile file in files.WithCancellation(cancellationToken))
+        {
+            await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+            if (engine.IsDiskFull)
+            {
+                throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"cannot write '{file.Path}' because the disk is full");
+            }
+
+            await FileSystem.WriteAsync(file, cancellationToken);
+        }
+    }
+
+    public async IAsyncEnumerable<TaskFile> ReadFilesAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        foreach (TaskFile file in FileSystem.Read(path))
+        {
+            await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+            yield return file;
+        }
+    }
+
+    public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        FakeProcess? main = options.Follow && Container is { } container ? await container.WaitForStartAsync(cancellationToken) : Container?.MainProcess;
+        if (main is not null)
+        {
+            await foreach (TaskLogLine line in main.Output.ReadLogsAsync(options, cancellationToken))
+            {
+                yield return line;
+            }
+        }
+    }
+
+    public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult<TaskMeasurement?>(
+            Container?.MainProcess is { Exit: null } main ? new TaskMeasurement { MemoryBytes = main.Files.Values.Sum(static file => file.LongLength) } : null
+        );
+
+    public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(Container?.MainProcess is { } main ? new ContainerStatus { ContainerId = Definition.Id, ExitCode = main.Exit?.Code ?? 0 } : null);
+
+    protected override Task OnPrepareAsync(CancellationToken stop) => CallEngineAsync(CreateContainer, stop);
+
+    protected override async Task OnStartAsync(CancellationToken stop)
+    {
+        await CallEngineAsync(() => PreparedContainer.Start(_input, _maxOutputBytes), stop);
+
+        // If the first readiness check missed the listener, the next one would wait for a fake clock that nobody is advancing.
+        if (TaskSettings.GetReadyPort(Definition) is not null && Container?.MainProcess is { } main)
+        {
+            await main.WaitForFirstAwaitAsync(stop);
+        }
+    }
+
+    protected override async Task OnWaitAsync(CancellationToken stop)
+    {
+        FakeProcess main = Container?.MainProcess ?? throw new TaskExitException($"the container of task {Definition.Id} is gone");
+        FakeExit exit = await main.WaitAsync(stop);
+        if (exit.Code != 0)
+        {
+            throw new TaskExitException(exit.Code) { IsOutOfMemory = exit.IsOutOfMemory };
+        }
+    }
+
+    protected override Task OnShutdownAsync(CancellationToken stop) => CallEngineAsync(() => Container?.Stop(FakeProcess.KilledExitCode), stop);
+
+    protected override Task OnRemoveAsync(CancellationToken stop) => CallEngineAsync(() => engine.Remove(Definition.Id), stop);
+
+    private static async IAsyncEnumerable<ExecChunk> ReadMainOutputAsync(FakeContainer container, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (await container.WaitForStartAsync(cancellationToken) is { } main)
+        {
+            await foreach (ExecChunk chunk in main.Output.ReadAsync(cancellationToken))
+            {
+                yield return chunk;
+            }
+        }
+    }
+
+    private void CreateContainer()
+    {
+        ContainerSpec spec = Definition.Spec.Container;
+        if (image is null)
+        {
+            throw new TaskControllerException($"there is no fake image '{spec.Image}'. Register it with UseFakeImage");
+        }
+
+        var template = new TaskTemplate(Definition, node);
+        if (!engine.TryAdd(new FakeContainer(engine, Definition, image, [.. spec.Env.Select(template.ExpandVariable)])))
+        {
+            throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {Definition.Id} is already prepared");
+        }
+    }
+
+    private async Task CallEngineAsync(Action request, CancellationToken cancellationToken)
+    {
+        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        request();
+        await Task.Delay(engine.Latency, engine.Time, CancellationToken.None);
+    }
+
+    private sealed class Command(FakeProcess process, bool hasOutput) : ITaskCommand
+    {
+        public string Id => Array.IndexOf(process.Container.Processes, process).ToString(CultureInfo.InvariantCulture);
+
+        public async IAsyncEnumerable<ExecChunk> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+        {
+            if (!hasOutput)
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "cannot reattach to the command's output");
+            }
+
+            await foreach (ExecChunk chunk in process.Output.ReadAsync(cancellationToken))
+            {
+                yield return chunk;
+            }
+        }
+
+        public async Task<int> WaitAsync(CancellationToken cancellationToken = default) => (await process.WaitAsync(cancellationToken)).Code;
+
+        public Task KillAsync(CancellationToken cancellationToken = default)
+        {
+            process.Stop(FakeProcess.KilledExitCode);
+            return Task.CompletedTask;
+        }
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Swarm.Core;
+using Swarm.Runtime;
+
+namespace Swarm.Testing;
+
+/// <summary>One machine's fake containers. Like a Docker Engine, it can outlive the node's process. Thread-safe.</summary>
+internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvider time) : IDisposable
+{
+    private readonly ConcurrentDictionary<string, FakeContainer> _containers = new(StringComparer.Ordinal);
+
+    public IMailboxFactory Mailboxes => mailboxes;
+
+    public TimeProvider Time => time;
+
+    /// <summary>Gets or sets how long a request and its response each take, so that a node can crash in between.</summary>
+    public TimeSpan Latency { get; set; }
+
+    public bool IsDiskFull { get; set; }
+
+    /// <summary>Gets or sets whether a restarted node is unable to read the output of earlier commands, as with Docker.</summary>
+    public bool LosesCommandOutput { get; set; }
+
+    public IEnumerable<FakeContainer> Containers => _containers.Values.OrderBy(static c => c.Definition.Id, StringComparer.Ordinal);
+
+    public FakeContainer? Find(string taskId) => _containers.GetValueOrDefault(taskId);
+
+    public bool TryAdd(FakeContainer container) => _containers.TryAdd(container.Definition.Id, container);
+
+    public void Remove(string taskId)
+    {
+        if (_containers.TryRemove(taskId, out FakeContainer? container))
+        {
+            container.Stop(FakeProcess.KilledExitCode);
+        }
+    }
+
+    public void RemoveAllExcept(IEnumerable<string> taskIds)
+    {
+        foreach (string id in Containers.Select(static c => c.Definition.Id).Except(taskIds))
+        {
+            Remove(id);
+        }
+    }
+
+    /// <summary>Stops every process without an exit code. The containers and their files remain.</summary>
+    public void CutPower()
+    {
+        foreach (FakeContainer container in Containers.Where(static c => c.MainProcess is not null))
+        {
+            container.Stop(TaskExitException.UnknownExitCode);
+        }
+    }
+
+    public void Dispose() => RemoveAllExcept([]);
+}

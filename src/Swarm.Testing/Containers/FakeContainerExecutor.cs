@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+
+namespace Swarm.Testing;
+
+/// <summary>Stands in for the Docker executor. Thread-safe.</summary>
+internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumerable<FakeImage> images) : ExecutorBase(RuntimePlugins.Docker)
+{
+    private const long NanoCpus = 16_000_000_000;
+    private const long MemoryBytes = 64L << 30;
+
+    private static readonly string[] Capabilities =
+    [
+        NodeCapabilities.NoNetwork,
+        NodeCapabilities.Egress,
+        NodeCapabilities.MemoryLimit,
+        NodeCapabilities.CpuLimit,
+        NodeCapabilities.PidsLimit,
+        NodeCapabilities.DiskLimit,
+        NodeCapabilities.Privileged,
+        NodeCapabilities.Runtime("runsc"),
+        NodeCapabilities.Runtime("crun"),
+        NodeCapabilities.Runtime("kata"),
+    ];
+
+    private volatile NodeDescription? _node;
+
+    public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
+    {
+        NodeDescription description = await base.DescribeAsync(cancellationToken);
+        description.Resources = new Resources { NanoCpus = NanoCpus, MemoryBytes = MemoryBytes };
+        foreach (string capability in Capabilities)
+        {
+            description.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
+        }
+
+        return description;
+    }
+
+    public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
+    {
+        _node = node.Description;
+        return Task.CompletedTask;
+    }
+
+    public override bool CanRun(ClusterTask task) => task.Spec?.Container is not null;
+
+    public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
+    {
+        engine.RemoveAllExcept(knownTaskIds);
+        return Task.CompletedTask;
+    }
+
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+        new FakeContainerController(task, engine, images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)), _node);
+}
+
+internal sealed class FakeImage(string name, Func<FakeProcess, Task<int>> program)
+{
+    private readonly string _name = Normalize(name);
+
+    public Func<FakeProcess, Task<int>> Program => program;
+
+    public bool Matches(string image) => ImageReference.FindProblem(image) is null && Normalize(image) == _name;
+
+    private static string Normalize(string image)
+    {
+        var reference = ImageReference.Parse(image);
+        return $"{reference.Registry}/{reference.Repository}:{reference.Tag ?? reference.PullTag}";
+    }
+}

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using Swarm.Runtime;
+
+namespace Swarm.Hosting.Tests.Sandboxes;
+
+internal enum SandboxFault
+{
+    Crash,
+    CrashLeader,
+    Restart,
+    CutPower,
+    Isolate,
+    ResetConnections,
+    Pause,
+    SetClock,
+    LoseDirectory,
+    LongOutage,
+}
+
+/// <summary>
+/// Injects faults under a <see cref="SandboxWorkload"/>, and records which outcomes they can excuse. Every host is also a caller.
+/// </summary>
+internal sealed class SimulatedSandboxes : SandboxWorld
+{
+    private const int Managers = 3;
+    private static readonly TimeSpan ReconnectTime = Seconds(25);
+
+    private readonly SandboxWorkload _workload;
+
+    public SimulatedSandboxes(ulong seed, bool keepsLogs)
+        : base(seed, keepsLogs, Managers)
+    {
+        Network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(1, 5, 20));
+        foreach (SandboxMachine machine in Machines)
+        {
+            machine.Engine.Latency = TimeSpan.FromMilliseconds(Pick(0, 10, 50));
+            machine.Engine.LosesCommandOutput = Pick(true, false);
+            machine.ConnectedAt = Loop.Now;
+        }
+
+        _workload = new SandboxWorkload(this, Random.Fork());
+    }
+
+    public void Simulate(IReadOnlyList<int> faults)
+    {
+        Recover();
+        Call(static c => c.Sandboxes.SetPoolAsync(SandboxWorkload.Pool, SandboxWorkload.Lab, SandboxWorkload.PoolSize));
+        Open(Anywhere.ExpireWhenIdle(Seconds(20)), "abandoned");
+        foreach (int index in faults)
+        {
+            // Each fault has its own generator, so leaving one out does not change the others.
+            Inject(new SeededRandom(Loop.Seed, (ulong)index + 1));
+        }
+
+        Recover();
+        Settle(_workload.FindPending, seconds: 600);
+        RunFor(ReconnectTime);
+        Settle(FindPoolProblem, seconds: 300);
+        _workload.Finish();
+
+        Call(static c => c.Sandboxes.RemovePoolAsync(SandboxWorkload.Pool));
+        foreach (Sandbox lab in List(new() { Labels = { ["kind"] = "lab" } }))
+        {
+            Call(() => lab.RemoveAsync());
+        }
+
+        AssertCleansUp(seconds: 300);
+        Note($"finished after {Loop.Steps} steps, with trace {Loop.Trace.Hash:x}");
+    }
+
+    public override void RunFor(TimeSpan time)
+    {
+        for (TimeSpan left = time; left > TimeSpan.Zero; left -= Seconds(1))
+        {
+            Observe();
+            _workload.Step();
+            Loop.RunFor(left < Seconds(1) ? left : Seconds(1));
+            Observe();
+        }
+    }
+
+    public void NoteState()
+    {
+        Machines.ForEach(m => Note(m.IsOff ? $"{m.Name} is off" : $"{m.Name}: {m.Node.Status}"));
+        foreach (ClusterTask task in State.All<ClusterTask>())
+        {
+            Note($"task {task.Id} on {task.NodeId} should be {task.DesiredState}: {task.Status}");
+        }
+    }
+
+    protected override void Configure(ISwarmBuilder node, SandboxMachine machine)
+    {
+        AddContainers(node, machine);
+        node.Services.Configure<SwarmNodeOptions>(options =>
+        {
+            options.Peers = [.. Machines.Take(Managers).Select(static m => m.Name)];
+            options.Secret = "0123456789abcdef0123456789abcdef";
+            options.Cluster.CanVote = machine != Worker;
+            options.Cluster.Managers = Managers;
+            options.Storage.IsEphemeral = false;
+        });
+    }
+
+    protected override SwarmManagerOptions CreateManagerOptions() => new() { ReplacementDelay = SandboxWorkload.LostAfter };
+
+    protected override void OnKilled(SandboxMachine machine)
+    {
+        machine.KilledAt = Loop.Now;
+        _workload.OnKilled(machine);
+        Observe();
+    }
+
+    private void Inject(SeededRandom random)
+    {
+        var kind = (SandboxFault)random.Next(Enum.GetValues<SandboxFault>().Length);
+        var fault = HostFault.Create(random, Machines.Count, HostFaultGroup.Machines);
+        if (kind == SandboxFault.LoseDirectory)
+        {
+            // Raft needs a majority of intact disks.
+            Recover();
+        }
+
+        // Most faults should hit while operations are being created, uploaded or started.
+        _workload.AddOperations();
+        RunFor(random.NextTimeSpan(TimeSpan.Zero, Seconds(random.Next(3) == 0 ? 3 : 0.5)));
+        SandboxMachine? machine = kind == SandboxFault.CrashLeader ? FindLeader() : Machines[fault.Host];
+        if (machine is { Responds: true })
+        {
+            Note($"- {kind} {machine.Name}");
+            CountEffect(kind);
+            Execute(kind, machine, fault);
+        }
+
+        RunFor(fault.Wait / 2);
+        if (random.Next(3) > 0)
+        {
+            Recover();
+        }
+    }
+
+    private void Execute(SandboxFault kind, SandboxMachine machine, HostFault fault)
+    {
+        switch (kind)
+        {
+            case SandboxFault.Crash or SandboxFault.CrashLeader:
+                Crash(machine);
+                break;
+            case SandboxFault.Restart:
+                Stop(machine, gracefully: machine.Started.IsCompleted);
+                Start(machine);
+                break;
+            case SandboxFault.CutPower:
+                machine.LostAt = Loop.Now;
+                CutPower(machine);
+                break;
+            case SandboxFault.Isolate:
+                Isolate(machine);
+                break;
+            case SandboxFault.ResetConnections:
+                machine.DisconnectedAt = Loop.Now;
+                ResetConnections(machine);
+                break;
+            case SandboxFault.Pause:
+                machine.Host.Pause(fault.Length);
+                break;
+            case SandboxFault.SetClock:
+                machine.ClockOffset = TimeSpan.FromDays(Math.Clamp(fault.ClockOffset.TotalDays, -2, 2));
+                Note($"its clock is off by {machine.ClockOffset}");
+                break;
+            case SandboxFault.LoseDirectory:
+                Crash(machine);
+                machine.Directory = MachineDirectory.Create();
+                _workload.Orphan(machine);
+
+                // Tasks are still placed on the old node until the leader notices that it is gone.
+                machine.LostAt = Loop.Now + SandboxWorkload.LostAfter;
+                Recover();
+                break;
+            default:
+                Isolate(machine);
+                RunFor(SandboxWorkload.LostAfter + ReconnectTime);
+                break;
+        }
+    }
+
+    private void Recover()
+    {
+        Note("- all faults end");
+        StopFaults();
+        TurnOn();
+        Settle(() => Machines.Find(m => !IsReady(m)) is { } late ? $"{late.Name} is not ready: {late.Node.Status}" : null, seconds: 900);
+    }
+
+    private bool IsReady(SandboxMachine machine) =>
+        machine is { Responds: true, Started.IsCompletedSuccessfully: true, Node.Status.IsReady: true }
+        && State.Get<Node>(machine.Node.NodeId) is { Status.State: Api.NodeStatus.Types.State.Ready }
+        && (machine == Worker || (machine.Node.Life.Consensus?.Node.Members.Voters.Count == Managers && machine.Node.Status.HasLeader));
+
+    private string? FindPoolProblem()
+    {
+        Api.Ext.SandboxPoolInfo pool = Call(static c => c.Sandboxes.ListPoolsAsync()).Single();
+        return pool.Ready == SandboxWorkload.PoolSize ? null : $"the pool has not refilled: {pool}";
+    }
+
+    private void Observe()
+    {
+        SandboxMachine? leader = FindLeader();
+        IReadOnlyList<string> problems = leader?.Node.Manager?.ExtensionProblems ?? [];
+        Require(problems.Count == 0, string.Join("; ", problems));
+        foreach (SandboxMachine machine in Machines)
+        {
+            if (!machine.Responds || HasInvalidCertificates(machine))
+            {
+                machine.StalledAt = Loop.Now;
+            }
+
+            if (IsCutOff(machine) || leader is null || IsCutOff(leader))
+            {
+                machine.DisconnectedAt = Loop.Now;
+            }
+
+            if (Loop.Now - machine.DisconnectedAt > ReconnectTime)
+            {
+                machine.ConnectedAt = Loop.Now;
+            }
+            else if (Loop.Now - machine.ConnectedAt >= SandboxWorkload.LostAfter && machine.LostAt < Loop.Now)
+            {
+                machine.LostAt = Loop.Now;
+            }
+        }
+
+        static bool HasInvalidCertificates(SandboxMachine m) => m.ClockOffset < -TimeSpan.FromMinutes(30);
+        static bool IsCutOff(SandboxMachine m) => !m.Responds || m.IsIsolated || HasInvalidCertificates(m);
+    }
+}

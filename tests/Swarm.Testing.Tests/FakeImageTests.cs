@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.IO.Pipelines;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using Swarm.Client;
+
+namespace Swarm.Testing.Tests;
+
+public sealed class FakeImageTests
+{
+    private static readonly SandboxBuilder App = Sandbox.Image("docker.io/library/app:latest");
+
+    [Fact]
+    public async Task Timeout_FollowsTheFakeClock()
+    {
+        var started = new TaskCompletionSource<FakeProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using TestCluster cluster = await StartAsync(process =>
+        {
+            started.SetResult(process);
+            return process.RunUntilKilledAsync();
+        });
+        Task<RunResult> run = cluster.Client.RunAsync(App.Timeout(TimeSpan.FromSeconds(10)));
+        FakeProcess program = await started.Task.WaitAsync(TestLimits.Hang);
+
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(9));
+        Assert.False(program.Stopping.IsCancellationRequested);
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(RunOutcome.TimedOut, (await run.WaitAsync(TestLimits.Hang)).Outcome);
+        Assert.True(program.Stopping.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task DelegateThrows_TheResultShowsTheException()
+    {
+        await using TestCluster cluster = await StartAsync(static _ => throw new InvalidOperationException("oops"));
+
+        RunResult result = await cluster.Client.RunAsync(App).WaitAsync(TestLimits.Hang);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("InvalidOperationException: oops", result.StandardError.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task LocalDirectories_AreCopiedInAndOut_ButNeverEscaped()
+    {
+        using var local = new TemporaryDirectory();
+        Directory.CreateDirectory(local.At("project/lib"));
+        await File.WriteAllTextAsync(local.At("project/lib/main.c"), "source");
+        await using TestCluster cluster = await StartAsync(static process =>
+        {
+            process.Files["/src/out/app"] = process.Files["/src/lib/main.c"];
+            process.Files["/evil/../../escaped"] = [1];
+            return Task.FromResult(0);
+        });
+        SandboxBuilder build = App.Copy(local.At("project"), "/src").Collect("/src/out").Collect("/evil");
+
+        RunResult result = await cluster.Client.RunAsync(build, new RunOptions { OutputDirectory = local.At("results") }).WaitAsync(TestLimits.Hang);
+
+        Assert.Equal("source", await File.ReadAllTextAsync(local.At("results/out/app")));
+        Assert.Equal("/evil", Assert.Single(result.SkippedFiles).Key);
+        Assert.False(File.Exists(local.At("escaped")));
+    }
+
+    [Fact]
+    public async Task Sandbox_IsReadyWithoutAdvancingTheClock_AndSurvivesAKill()
+    {
+        await using TestCluster cluster = await StartAsync(static process =>
+        {
+            process.Listen(80, static _ => Task.CompletedTask);
+            return process.RunUntilKilledAsync();
+        });
+        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", App.ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
+        await using Stream unseekable = PipeReader.Create(new MemoryStream([1, 2, 3])).AsStream();
+        await lab.UploadAsync("/data", unseekable).WaitAsync(TestLimits.Hang);
+
+        await cluster.KillAsync(cluster.Nodes[0]);
+        await cluster.StartAsync(cluster.Nodes[0]);
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(10));
+
+        using var content = new MemoryStream();
+        lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", App.ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
+        await lab.DownloadAsync("/data", content).WaitAsync(TestLimits.Hang);
+        Assert.Equal(new byte[] { 1, 2, 3 }, content.ToArray());
+    }
+
+    private static Task<TestCluster> StartAsync(Func<FakeProcess, Task<int>> program) =>
+        TestCluster.StartAsync(new TestClusterOptions { Workers = 0, Time = new FakeTimeProvider(), ConfigureNode = node => node.UseFakeImage("app", program) });
+}
