@@ -131,7 +131,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
         Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");
-        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.TaskStreams/", "Open");
+        Add(table, Writers, "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.TaskStreams/", "Relay");
         Add(table, Nodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
         Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");

@@ -169,7 +169,7 @@ public class SandboxOperations
             // The node only knows that it was told to stop the task. The managers know why.
             if (output.ToResult().Outcome == RunOutcome.Canceled)
             {
-                await session.RefreshAsync(0, cancellationToken);
+                await session.WaitForExitAsync(cancellationToken);
                 session.ThrowIfGone();
             }
 

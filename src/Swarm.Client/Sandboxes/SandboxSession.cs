@@ -138,18 +138,22 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
         catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
         {
-            // The node knows first, so give its report time to reach the managers. Other changes, such as its return, can come first.
-            for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
-            {
-                await RefreshAsync(Info.Version, cancellationToken);
-            }
-
+await WaitForExitAsync(cancellationToken);
             ThrowIfStopped();
             throw new SandboxStoppedException($"{Name} has stopped", e);
         }
     }
 
-    /// <summary>Throws if the managers have no result to offer from the node.</summary>
+    /// <summary>Gives the node's report of an exit time to reach the managers. Other changes, such as its return, can come first.</summary>
+public async Task WaitForExitAsync(CancellationToken cancellationToken)
+{
+for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
+{
+await RefreshAsync(Info.Version, cancellationToken);
+}
+}
+
+/// <summary>Throws if the managers have no result to offer from the node.</summary>
     public void ThrowIfGone()
     {
         if (Info is { State: State.Lost } or { Exit.Outcome: TaskExit.Types.Outcome.FailedToStart } or { NodeId.Length: 0 })

@@ -96,7 +96,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
         TaskExit exit = ToExit(Error);
 
         // A kill can arrive after the program has exited by itself, especially after a restart.
-        bool wasKilled = _runTime is null ? exit.ExitCode != 0 || IsGraceful : exit.ExitCode is > 128 or < 0;
+        bool wasKilled = exit.ExitCode is > 128 or < 0 || (_runTime is null && IsGraceful);
         bool isOverdue = _runTime >= record.Timeout && exit.Outcome != Outcome.NodeLost;
         if (isOverdue || (wasKilled && record.KillReason is not null && exit.Outcome != Outcome.OutOfMemory))
         {

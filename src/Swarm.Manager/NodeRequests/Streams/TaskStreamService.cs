@@ -106,7 +106,12 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
 
             ClusterTask task = await FindTaskAsync(request.TaskId, closed);
-            string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
+            if (caller.Role == CallerRole.Client && store.Committed.Get<Node>(caller.NodeId) is not null && !TaskSettings.IsStandalone(task))
+{
+throw new SwarmException(SwarmErrorCode.PermissionDenied, "an application on a worker can access only runs and sandboxes. For a service's task, it needs a client file: run 'swarmctl client create' on a manager");
+}
+
+string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
             using NodePipe pipe =
                 await nodes.ReachAsync(task.NodeId, askOthers: true, closed)
                 ?? throw new SwarmException(SwarmErrorCode.Unavailable, $"the task's node {nodeName} is not responding. Try again later");
