@@ -114,7 +114,7 @@ public static class MethodRoles
         Add(table, Nodes, "/swarm.ext.v1.Gateways/", "Follow");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
-        Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
+        Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove", "Pull");
         Add(table, Nodes, "/swarm.ext.v1.ClusterAddresses/", "List");
         Add(table, Nodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.StateHashes/", "Get");

@@ -63,14 +63,15 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         _logger = logger ?? (ILogger)NullLogger.Instance;
         TimeProvider clock = time ?? TimeProvider.System;
         var access = new EngineAccess(options, clock);
-        Images = new EngineImages(access);
+        var puller = new ImagePuller(access, options, clock, _logger);
+        Images = new EngineImages(access, puller);
         var ended = new EndedTasks((container, token) => _services!.StopIfRunningAsync(container, token), _logger);
         var networks = new EngineNetworks(access, clock, _logger);
         _services = new DockerServices(
             options,
             access,
             new EngineEvents(access, options, clock, _logger, OnEventsConnectedAsync) { OnContainerStarted = ended.Check },
-            new ImagePuller(access, options, clock, _logger),
+            puller,
             new TaskFiles(options.SecretsDirectory, access.Endpoint.Scheme == "unix", new TaskSockets(access.Endpoint, options.ApiSocket)),
             clock,
             ended,
@@ -123,6 +124,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 (client, token) => client.System.GetSystemInfoAsync(token),
                 either.Token
             );
+            _services.Info = info;
             _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
             Version version = (await _services.Access.ConnectAsync(either.Token)).Version;
             IReadOnlyList<string> capabilities = await _services.Capabilities.UpdateAsync(info, either.Token);
@@ -401,7 +403,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             await (
                 _nodeIds.Contains(nodeId)
                     ? _services.RemoveAndKeepDataAsync(container, taskId, cancellationToken)
-                    : _services.RemoveAsync(container, cancellationToken, keepVolumes: true)
+                    : RemoveFormerAsync(container, cancellationToken)
             );
             _services.Files.Delete(nodeId, taskId);
             _services.Ended.Remove(taskId);
@@ -415,6 +417,21 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         {
             _services.Starts.Release();
         }
+    }
+
+    private async Task RemoveFormerAsync(string container, CancellationToken cancellationToken)
+    {
+        bool keepVolumes = true;
+        try
+        {
+            keepVolumes = !ContainerVolumes.AreAllTemporary(await _services.InspectAsync(container, cancellationToken));
+        }
+        catch (DockerApiException)
+        {
+            // The engine can remove a container that it cannot read.
+        }
+
+        await _services.RemoveAsync(container, cancellationToken, keepVolumes);
     }
 
     // Deletes files of tasks without a container. They remain if a node crashes before it creates a container or after it removes one.

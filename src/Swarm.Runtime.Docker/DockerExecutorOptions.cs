@@ -14,6 +14,7 @@ public sealed class DockerExecutorOptions
     /// <summary>The address of the engine on Linux and macOS, if nothing selects another one.</summary>
     public const string DefaultEndpoint = "unix:///var/run/docker.sock";
 
+    internal const string DefaultToolsImage = "busybox:stable-musl";
     internal const string Endpoints = "unix:///path, npipe:////./pipe/name, tcp://host:port, http://host:port or https://host:port";
 
     /// <summary>
@@ -52,6 +53,13 @@ public sealed class DockerExecutorOptions
     /// is used. Without an existing image, the limit is ten times as long, and then the pull fails. Default: 5 s. Range: 100 ms to 10 min.
     /// </summary>
     public TimeSpan PullStallTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The image that supplies a static <c>/bin/busybox</c>, with which the executor reaches ports and kills commands when it cannot do so
+    /// from the host. It is pulled on first use, without credentials. Default: <c>busybox:stable-musl</c>, unless this machine has a
+    /// suitable BusyBox of its own.
+    /// </summary>
+    public string ToolsImage { get; set; } = DefaultToolsImage;
 
     /// <summary>The timeout for one call to the engine, except streams and waits. Default: 1 min. Range: 1 s to 1 h.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromMinutes(1);
@@ -125,6 +133,9 @@ public sealed class DockerExecutorOptions
     /// <summary>Gets or sets the id of the current boot. Null: that of Linux.</summary>
     internal string? BootId { get; set; }
 
+    /// <summary>Gets or sets whether root may bypass the engine. Tests turn this off to act like an unprivileged process.</summary>
+    internal bool UseHostKernel { get; set; } = true;
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
     internal void Validate()
@@ -140,6 +151,11 @@ public sealed class DockerExecutorOptions
                 || (Version.TryParse(ApiVersion, out Version? version) && version >= new Version(1, 24) && version.Build < 0),
             nameof(ApiVersion),
             "must be like 1.41, at least 1.24"
+        );
+        Check(
+            ToolsImage is { Length: > 0 } && Core.Internal.ImageReference.FindProblem(ToolsImage) is null,
+            nameof(ToolsImage),
+            "must be an image name"
         );
         CheckTime(PullStallTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10), nameof(PullStallTimeout));
         CheckTime(CallTimeout, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), nameof(CallTimeout));

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
 using NodeDescription = Swarm.Api.NodeDescription;
@@ -66,6 +67,12 @@ internal sealed record DockerServices(
     /// <summary>The last description of the machine from the engine.</summary>
     public NodeDescription? Description { get; set; }
 
+    /// <summary>The engine's last description of itself. Null until the node has been described.</summary>
+    public SystemInfoResponse? Info { get; set; }
+
+    /// <summary>The tools that are copied into containers.</summary>
+    public BusyBoxCache Tools { get; } = new();
+
     /// <summary>The name of the node in the cluster. Empty if unknown.</summary>
     public string Hostname { get; set; } = "";
 
@@ -118,8 +125,8 @@ internal sealed record DockerServices(
         return found is not null;
     }
 
-    /// <summary>Creates a container that never starts, reads it, and removes it.</summary>
-    public async Task<ContainerInspectResponse?> ProbeAsync(string name, string image, CancellationToken cancellationToken)
+    /// <summary>Creates a container that never starts, replacing any that has its name. The caller removes it.</summary>
+    public async Task CreateProbeAsync(string name, string image, List<Mount> mounts, CancellationToken cancellationToken)
     {
         var probe = new CreateContainerParameters
         {
@@ -128,11 +135,22 @@ internal sealed record DockerServices(
             Cmd = ["true"],
             NetworkDisabled = true,
         };
+        if (mounts.Count > 0)
+        {
+            probe.HostConfig = new HostConfig { Mounts = mounts };
+        }
+
         await RemoveAsync(name, cancellationToken);
         await Access.CallAsync<CreateContainerResponse>(
             (client, token) => client.Containers.CreateContainerAsync(probe, token),
             cancellationToken
         );
+    }
+
+    /// <summary>Creates a container that never starts, reads it, and removes it.</summary>
+    public async Task<ContainerInspectResponse?> ProbeAsync(string name, string image, CancellationToken cancellationToken)
+    {
+        await CreateProbeAsync(name, image, [], cancellationToken);
         try
         {
             return await InspectAsync(name, cancellationToken);
@@ -184,7 +202,8 @@ internal sealed record DockerServices(
     /// <param name="container">The name or id of the container.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <param name="keepVolumes">False to remove its anonymous volumes, too.</param>
-    public async Task RemoveAsync(string container, CancellationToken cancellationToken, bool keepVolumes = false)
+    /// <returns>False if the removal is still in progress.</returns>
+    public async Task<bool> RemoveAsync(string container, CancellationToken cancellationToken, bool keepVolumes = false)
     {
         var desired = new ContainerRemoveParameters { Force = true, RemoveVolumes = !keepVolumes };
         try
@@ -200,10 +219,12 @@ internal sealed record DockerServices(
             if (EngineTexts.IsRemovalInProgress(EngineAccess.GetMessage(e)))
             {
                 // An earlier, cancelled call removes the container.
-                return;
+                return false;
             }
 
             throw new TaskControllerException(TaskControllerErrorKind.Temporary, EngineAccess.GetMessage(e), e);
         }
+
+        return true;
     }
 }

@@ -21,7 +21,7 @@ public static unsafe partial class LibC
     public static partial uint getegid();
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int kill(int pid, int signal);
+    public static partial int kill(int pid, int signal);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int waitpid(int pid, out int status, int options);

@@ -59,6 +59,11 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
         return [Create("web:1.4")];
     }
 
+    public Task<IReadOnlyList<NodeImage>> PullAsync(string name, string registryAuth, CancellationToken cancellationToken = default) =>
+        registryAuth.Length > 0
+            ? Task.FromResult<IReadOnlyList<NodeImage>>([Create(name)])
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "unauthorized");
+
     public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<NodeImage>>(_names.Remove(name) ? [Create(name)] : []);
 

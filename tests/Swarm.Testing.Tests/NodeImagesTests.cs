@@ -115,6 +115,17 @@ public sealed class NodeImagesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Pull_PrivateImage_ReportsEachNode()
+    {
+        var denied = await Cluster.Client.Images.PullAsync("web:2", cancellationToken: Cancel);
+        var pulled = await Cluster.Client.Images.PullAsync("web:2", new() { Username = "me", Password = "pw" }, cancellationToken: Cancel);
+
+        Assert.NotEmpty(pulled);
+        Assert.All(denied, static r => Assert.Equal("unauthorized", r.Error));
+        Assert.All(pulled, static r => Assert.Equal("web:2", Assert.Single(r.Images).Names[0]));
+    }
+
+    [Fact]
     public async Task List_UnknownNode_IsRejected()
     {
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(async () =>

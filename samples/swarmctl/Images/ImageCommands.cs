@@ -15,7 +15,7 @@ internal static class ImageCommands
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Remove(cli));
+        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
 
     private static Option<string[]> Nodes() => Flag.List("--node", "Only these nodes (default: all nodes that run containers)", "node");
 
@@ -133,6 +133,30 @@ internal static class ImageCommands
         }
 
         await run.Output.WriteLineAsync($"Removed {GetName(image)} from {nodes.GetName(nodeId)}.");
+    }
+
+    private static Command Pull(Cli cli)
+    {
+        Argument<string[]> names = new("image name") { Description = "Names of images", Arity = ArgumentArity.OneOrMore };
+        Option<string[]> only = Nodes();
+        Option<bool> withAuth = new("--with-registry-auth") { Description = "Send your 'docker login' credentials to the nodes" };
+        return cli.CreateCommand("pull", "Pull images on nodes ahead of time", [names, only, withAuth], async run =>
+        {
+            NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
+            foreach (string name in run.Get(names))
+            {
+                RegistryCredentials? credentials = run.Get(withAuth)
+                    ? await DockerCredentials.FindAsync(name, cancellationToken: run.Cancellation)
+                    : null;
+                IReadOnlyList<NodeImagesResult> results = await run.Client.Images.PullAsync(name, credentials, nodes.Ids, run.Cancellation);
+                if (await nodes.ReadAsync(results.ToAsyncEnumerable()) is { Count: > 0 } pulled)
+                {
+                    await run.Output.WriteLineAsync($"Pulled {name} on {Human.Count(pulled.Count, "node")}.");
+                }
+            }
+
+            nodes.ThrowIfFailed();
+        });
     }
 
     private static Command Remove(Cli cli)

@@ -208,6 +208,40 @@ public class ImageOperations
         );
     }
 
+    /// <summary>Pulls an image on nodes, so that tasks don't have to wait for it.</summary>
+    /// <param name="image">The image name, such as <c>python:3.13</c>.</param>
+    /// <param name="credentials">The registry credentials, which are not stored. Default: none.</param>
+    /// <param name="nodeIds">The node IDs. Default: all nodes that run containers.</param>
+    /// <param name="cancellationToken">Cancels the wait. The nodes keep pulling.</param>
+    /// <returns>One result per node. Check <see cref="NodeImagesResult.Error"/>, because a failed pull does not throw.</returns>
+    /// <exception cref="SwarmException">The image name is invalid, or the call was rejected or interrupted.</exception>
+    public virtual async Task<IReadOnlyList<NodeImagesResult>> PullAsync(
+        string image,
+        RegistryCredentials? credentials = null,
+        IReadOnlyList<string>? nodeIds = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentException.ThrowIfNullOrEmpty(image);
+        var request = new PullImageRequest
+        {
+            Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } },
+            Name = image,
+            RegistryAuth = credentials?.Encode() ?? "",
+        };
+        IAsyncEnumerable<NodeImagesResult> pulls = RetryAsync(
+            () => ReadAsync(() => _calls.Images.Pull(request, cancellationToken: cancellationToken), cancellationToken),
+            cancellationToken
+        );
+        List<NodeImagesResult> results = [];
+        await foreach (NodeImagesResult result in pulls)
+        {
+            results.Add(result);
+        }
+
+        return results;
+    }
+
     /// <summary>Removes an image from nodes.</summary>
     /// <param name="name">The name or the id of the image.</param>
     /// <param name="force">True to remove the image also if it has other names, or if a stopped container uses it.</param>

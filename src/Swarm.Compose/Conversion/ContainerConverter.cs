@@ -53,6 +53,11 @@ internal static class ContainerConverter
         }
 
         names.AddLabels(spec.Labels, service.Map("labels"));
+        if (service.Parse<PullPolicy?>("pull_policy", ParsePullPolicy, null) is { } policy)
+        {
+            builder.Pull(policy);
+        }
+
         StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
         spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
         spec.Secrets.AddRange(
@@ -77,6 +82,18 @@ internal static class ContainerConverter
         (service.Map("environment")?.Entries ?? [])
             .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
             .Order(StringComparer.Ordinal);
+
+    // Without a policy, nodes check the registry on every start, which satisfies any refresh interval.
+    private static PullPolicy? ParsePullPolicy(string text) =>
+        text switch
+        {
+            "always" => PullPolicy.Always,
+            "missing" or "if_not_present" or "build" => PullPolicy.Missing,
+            "never" => PullPolicy.Never,
+            "daily" or "weekly" or "refresh" => null,
+            _ when text.StartsWith("every_", StringComparison.Ordinal) => null,
+            _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "use always, missing or never"),
+        };
 
     private static ContainerSpec.Types.DNSConfig? ConvertDns(ComposeMap service)
     {

@@ -44,7 +44,6 @@ internal static class IgnoredKeys
         ["post_start"] = NodeOnly,
         ["pre_stop"] = NodeOnly,
         ["provider"] = NodeOnly,
-        ["pull_policy"] = "the nodes pull an image if they do not have it",
         ["pull_refresh_after"] = "the nodes pull an image if they do not have it",
         ["shm_size"] = "use a volume of the type tmpfs at /dev/shm",
         ["use_api_socket"] = NodeOnly,

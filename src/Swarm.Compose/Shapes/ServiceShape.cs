@@ -87,6 +87,7 @@ internal static class ServiceShape
         ["user"] = Shapes.Text,
         ["group_add"] = Shapes.Texts,
         ["labels"] = Shapes.Labels,
+        ["pull_policy"] = Shapes.Text,
         ["stop_signal"] = Shapes.Text,
         ["stop_grace_period"] = Shapes.Duration,
         ["init"] = Shapes.Flag,

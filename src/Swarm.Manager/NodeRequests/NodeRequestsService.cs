@@ -106,6 +106,9 @@ internal sealed class ImagesService(NodeRequestsService requests) : Images.Image
         IServerStreamWriter<NodeImagesResult> responseStream,
         ServerCallContext context
     ) => requests.RemoveImageAsync(request, responseStream, context);
+
+    public override Task Pull(PullImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.PullImageAsync(request, responseStream, context);
 }
 
 /// <summary>The gRPC service that returns how much CPU time and memory tasks use. Thread-safe.</summary>

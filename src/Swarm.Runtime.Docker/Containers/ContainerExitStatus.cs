@@ -108,7 +108,10 @@ internal static class ContainerExitStatus
             reason = "";
         }
 
-        throw new TaskExitException(code, string.Create(CultureInfo.InvariantCulture, $"task: non-zero exit ({code}){reason}"));
+        throw new TaskExitException(code, string.Create(CultureInfo.InvariantCulture, $"task: non-zero exit ({code}){reason}"))
+        {
+            IsOutOfMemory = state.OOMKilled || outOfMemory,
+        };
     }
 
     // The kernel uses the same signal if memory is missing, and a busy engine may not notice the reason.

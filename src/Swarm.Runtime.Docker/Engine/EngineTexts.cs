@@ -19,6 +19,8 @@ internal static class EngineTexts
 
     public static bool IsNoSpace(string error) => error.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
 
+    public static bool IsOverQuota(string error) => error.Contains("quota exceeded", StringComparison.OrdinalIgnoreCase);
+
     public static bool IsTlsRequired(string error) => error.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase);
 
     public static bool IsPoolOverlap(string error) => error.Contains("overlap", StringComparison.OrdinalIgnoreCase);

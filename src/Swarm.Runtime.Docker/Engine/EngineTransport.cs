@@ -151,7 +151,12 @@ internal sealed class LogDetailsHandlerFactory : IDockerHandlerFactory<NativeHtt
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (request.RequestUri is { Query.Length: > 0 } uri && uri.AbsolutePath.EndsWith("/logs", StringComparison.Ordinal))
+            // A request without timestamps is for the exact bytes.
+            if (
+                request.RequestUri is { } uri
+                && uri.AbsolutePath.EndsWith("/logs", StringComparison.Ordinal)
+                && uri.Query.Contains("timestamps=", StringComparison.Ordinal)
+            )
             {
                 request.RequestUri = new UriBuilder(uri) { Query = uri.Query + "&details=1" }.Uri;
             }

@@ -2,7 +2,9 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using Docker.DotNet;
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Unix.Internal;
@@ -14,15 +16,18 @@ namespace Swarm.Runtime.Docker.Exec;
 /// only their input, and a waiting read blocks all writes.
 /// </summary>
 internal sealed class ExecConnection(
+    EngineAccess access,
     HttpMessageInvoker http,
     HttpResponseMessage response,
     Stream connection,
     Stream stream,
     bool hasTerminal
-) : IAsyncDisposable
+) : IDisposable
 {
-    /// <summary>The output of the program.</summary>
-    public MultiplexedStream Output { get; } = new(stream, multiplexed: !hasTerminal);
+    public const int ChunkBytes = 32 * 1024;
+
+    private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
+    private readonly byte[] _buffer = new byte[ChunkBytes];
 
     /// <summary>Starts a program that the engine has already created.</summary>
     /// <param name="access">The connection to the engine.</param>
@@ -31,10 +36,40 @@ internal sealed class ExecConnection(
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="DockerApiException">The engine rejected the start.</exception>
     /// <exception cref="Core.SwarmException">Unavailable: the engine is not reachable.</exception>
-    public static async Task<ExecConnection> OpenAsync(
+    public static Task<ExecConnection> OpenAsync(
         EngineAccess access,
         string execId,
         TerminalSize? terminal,
+        CancellationToken cancellationToken
+    )
+    {
+        // Engines before API 1.42 ignore the size. They receive it after the start.
+        string body = terminal is null
+            ? """{"Detach":false,"Tty":false}"""
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $$"""{"Detach":false,"Tty":true,"ConsoleSize":[{{terminal.Rows}},{{terminal.Columns}}]}"""
+            );
+        return UpgradeAsync(access, $"exec/{execId}/start", "", body, terminal is not null, cancellationToken);
+    }
+
+    /// <summary>Attaches to a container's main program, which has no terminal.</summary>
+    public static Task<ExecConnection> AttachAsync(EngineAccess access, string containerId, CancellationToken cancellationToken) =>
+        UpgradeAsync(access, $"containers/{containerId}/attach", "stream=1&stdin=1&stdout=1&stderr=1", "", false, cancellationToken);
+
+    public static async Task<ExecChunk?> ReadChunkAsync(MultiplexedStream output, byte[] buffer, CancellationToken cancellationToken)
+    {
+        MultiplexedStream.ReadResult read = await output.ReadOutputAsync(buffer, 0, buffer.Length, cancellationToken);
+        LogStream source = read.Target == MultiplexedStream.TargetStream.StandardError ? LogStream.Stderr : LogStream.Stdout;
+        return read.EOF ? null : new ExecChunk(source, buffer.AsSpan(0, read.Count).ToArray());
+    }
+
+    private static async Task<ExecConnection> UpgradeAsync(
+        EngineAccess access,
+        string path,
+        string query,
+        string body,
+        bool hasTerminal,
         CancellationToken cancellationToken
     )
     {
@@ -50,14 +85,8 @@ internal sealed class ExecConnection(
         );
         try
         {
-            // Engines before API 1.42 ignore the size. They receive it after the start.
-            string body = terminal is null
-                ? """{"Detach":false,"Tty":false}"""
-                : string.Create(
-                    CultureInfo.InvariantCulture,
-                    $$"""{"Detach":false,"Tty":true,"ConsoleSize":[{{terminal.Rows}},{{terminal.Columns}}]}"""
-                );
-            using var request = new HttpRequestMessage(HttpMethod.Post, access.GetPlainUri($"v{session.Version}/exec/{execId}/start"))
+            Uri uri = new UriBuilder(access.GetPlainUri($"v{session.Version}/{path}")) { Query = query }.Uri;
+            using var request = new HttpRequestMessage(HttpMethod.Post, uri)
             {
                 Version = HttpVersion.Version11,
                 VersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -75,7 +104,7 @@ internal sealed class ExecConnection(
             }
 
             Stream stream = await response.Content.ReadAsStreamAsync(cancellationToken);
-            return new ExecConnection(http, response, connection!, stream, terminal is not null);
+            return new ExecConnection(access, http, response, connection!, stream, hasTerminal);
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
@@ -96,14 +125,59 @@ internal sealed class ExecConnection(
         await stream.FlushAsync(cancellationToken);
     }
 
-    /// <summary>Ends the standard input. The output continues.</summary>
-    public async Task CloseInputAsync() => await Connections.EndOutputAsync(connection);
-
-    public async ValueTask DisposeAsync()
+    /// <summary>Reads the next output, or null at its end.</summary>
+    /// <exception cref="Core.SwarmException">Unavailable: the connection is broken.</exception>
+    public async Task<ExecChunk?> ReadAsync(CancellationToken cancellationToken)
     {
-        Output.Dispose();
+        try
+        {
+            return await ReadChunkAsync(_output, _buffer, cancellationToken);
+        }
+        catch (IOException e)
+            when (access.Endpoint.Scheme == "unix" && e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        {
+            // The program exited without reading all of its input. Unlike TCP, a Unix socket delivers all output before the reset.
+            return null;
+        }
+        catch (Exception e) when (EngineAccess.IsUnreachable(e))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw access.CreateUnreachableError(e);
+        }
+    }
+
+    /// <summary>Writes the whole input. If the program does not read it, this completes only when the connection closes.</summary>
+    public async Task SendInputAsync(ReadOnlyMemory<byte> input)
+    {
+        try
+        {
+            await WriteAsync(input, CancellationToken.None);
+            await CloseInputAsync();
+        }
+        catch (Exception e) when (EngineAccess.IsUnreachable(e))
+        {
+            // The program has exited, or the engine is gone, which the reader of the output finds out.
+        }
+    }
+
+    /// <summary>Ends the standard input. The output continues.</summary>
+    public async Task CloseInputAsync()
+    {
+        try
+        {
+            await Connections.EndOutputAsync(connection);
+        }
+        catch (Exception e) when (EngineAccess.IsUnreachable(e))
+        {
+            // The program has exited.
+        }
+    }
+
+    public void Dispose()
+    {
+        _output.Dispose();
         response.Dispose();
         http.Dispose();
-        await connection.DisposeAsync();
+        connection.Dispose();
     }
 }

@@ -8,11 +8,12 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
+using ImageReference = Swarm.Core.Internal.ImageReference;
 
 namespace Swarm.Runtime.Docker.Images;
 
 /// <summary>The images of one engine. Thread-safe.</summary>
-internal sealed class EngineImages(EngineAccess access) : INodeImages
+internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : INodeImages
 {
     // Old engines return this text for an image without a name.
     private const string NoName = "<none>:<none>";
@@ -63,6 +64,24 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         return messages.Error is { } error
             ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the Docker Engine cannot load the archive: {error}")
             : messages.Images;
+    }
+
+    public async Task<IReadOnlyList<NodeImage>> PullAsync(string name, string registryAuth, CancellationToken cancellationToken = default)
+    {
+        ImageReference image = ImageReference.Parse(name);
+        try
+        {
+            await puller.EnsureAsync(image, registryAuth, PullPolicy.Always, cancellationToken);
+            return [new NodeImage { Names = { image.Familiar } }];
+        }
+        catch (TaskControllerException e)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, e.Message, e);
+        }
+        catch (DockerApiException e)
+        {
+            throw Reject(e);
+        }
     }
 
     public async Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default)

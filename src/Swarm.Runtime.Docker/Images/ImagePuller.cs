@@ -4,14 +4,15 @@ using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
+using ContainerBuilder = Swarm.Core.ContainerBuilder;
+using PullPolicy = Swarm.Core.PullPolicy;
 using RegistryCredentials = Swarm.Core.RegistryCredentials;
 
 namespace Swarm.Runtime.Docker.Images;
 
 /// <summary>
-/// Pulls images to the node. Always contacts the registry first, because a tag can change. If the registry fails or does not respond, the
-/// existing image on the node is used. An existing image with a digest, or of no registry, is not pulled again. Tasks with the same image share
-/// one pull.
+/// Pulls images to the node. Without a policy, it contacts the registry first, because a tag can change, and falls back to the local image.
+/// A local image with a digest, or of no registry, is never pulled again. Tasks with the same image share one pull.
 /// </summary>
 internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
@@ -20,24 +21,51 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly SemaphoreSlim _slots = new(options.MaxConcurrentPulls);
-    private readonly Dictionary<(string Image, string? Auth), Task> _pulls = [];
+
+    // Tasks whose image is local must not queue behind first-time downloads.
+    private readonly SemaphoreSlim _refreshSlots = new(options.MaxConcurrentPulls);
+    private readonly Dictionary<(string Image, string? Auth, PullPolicy? Policy), (Task Done, PullProgress Progress)> _pulls = [];
+
+    /// <exception cref="TaskControllerException">The label is invalid.</exception>
+    public static PullPolicy? GetPolicy(Api.ContainerSpec spec)
+    {
+        _ = spec.Labels.TryGetValue(ContainerBuilder.PullPolicyLabel, out string? text);
+        return text switch
+        {
+            null => null,
+            "always" => PullPolicy.Always,
+            "missing" => PullPolicy.Missing,
+            "never" => PullPolicy.Never,
+            _ => throw new TaskControllerException($"the pull policy '{text}' is invalid. Use always, missing or never"),
+        };
+    }
+
+    /// <summary>Describes the pull of an image, or returns null if there is none.</summary>
+    public string? GetProgress(ImageReference image)
+    {
+        lock (_lock)
+        {
+            return _pulls.FirstOrDefault(p => p.Key.Image == image.Canonical && p.Value.Progress.Text is not null).Value.Progress?.Text;
+        }
+    }
 
     /// <summary>Makes sure that the image exists on the node.</summary>
     /// <exception cref="TaskControllerException">The image does not exist on the node and cannot be pulled.</exception>
-    public async Task EnsureAsync(ImageReference image, string? registryAuth, CancellationToken cancellationToken)
+    public async Task EnsureAsync(ImageReference image, string? registryAuth, PullPolicy? policy, CancellationToken cancellationToken)
     {
         AuthConfig? credentials = string.IsNullOrEmpty(registryAuth) ? null : ToAuthConfig(RegistryCredentials.Decode(registryAuth));
-        Task pull;
+        (Task Done, PullProgress Progress) pull;
         lock (_lock)
         {
-            if (!_pulls.TryGetValue((image.Canonical, registryAuth), out pull!))
+            if (!_pulls.TryGetValue((image.Canonical, registryAuth, policy), out pull))
             {
-                pull = PullSharedAsync(image, registryAuth, credentials);
-                _pulls.Add((image.Canonical, registryAuth), pull);
+                pull.Progress = new PullProgress(image.Familiar);
+                pull.Done = PullSharedAsync(image, registryAuth, credentials, policy, pull.Progress);
+                _pulls.Add((image.Canonical, registryAuth, policy), pull);
             }
         }
 
-        await pull.WaitAsync(cancellationToken);
+        await pull.Done.WaitAsync(cancellationToken);
     }
 
     public void Dispose()
@@ -56,61 +84,92 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
             ServerAddress = credentials.ServerAddress,
         };
 
-    private async Task PullSharedAsync(ImageReference image, string? registryAuth, AuthConfig? credentials)
+    private async Task PullSharedAsync(
+        ImageReference image,
+        string? registryAuth,
+        AuthConfig? credentials,
+        PullPolicy? policy,
+        PullProgress progress
+    )
     {
         await Task.Yield();
         try
         {
-            CancellationToken stop = _stop.Token;
-            await _slots.WaitAsync(stop);
-            try
-            {
-                await PullOrLocalAsync(image, credentials, stop);
-            }
-            finally
-            {
-                _slots.Release();
-            }
+            await PullOrLocalAsync(image, credentials, policy, progress, _stop.Token);
         }
         finally
         {
             lock (_lock)
             {
-                _pulls.Remove((image.Canonical, registryAuth));
+                _pulls.Remove((image.Canonical, registryAuth, policy));
             }
         }
     }
 
-    private async Task PullOrLocalAsync(ImageReference image, AuthConfig? credentials, CancellationToken stop)
+    private async Task PullOrLocalAsync(
+        ImageReference image,
+        AuthConfig? credentials,
+        PullPolicy? policy,
+        PullProgress progress,
+        CancellationToken stop
+    )
     {
         bool local = await IsLocalAsync(image, stop);
-        if (local && (image.Digest is not null || image.Registry == ImageReference.LocalRegistry))
+        bool isFixed = image.Digest is not null || image.Registry == ImageReference.LocalRegistry;
+        if (local && (isFixed || policy is PullPolicy.Missing or PullPolicy.Never))
         {
             return;
         }
 
-        long started = time.GetTimestamp();
-        string? error = await TryPullAsync(
-            image,
-            credentials,
-            local ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal,
-            stop
-        );
-        DockerMeter.RecordPull(time.GetElapsedTime(started), succeeded: error is null);
+        bool hasFallback = local && policy is null;
+        string? error = policy == PullPolicy.Never
+            ? "the pull policy is never"
+            : await QueuePullAsync(image, credentials, hasFallback, progress, stop);
         if (error is null)
         {
             return;
         }
 
-        if (!local)
+        if (!hasFallback)
         {
-            throw new TaskControllerException($"image {image.Familiar} does not exist on this node and cannot be pulled: {error}")
+            string problem = local ? "cannot be pulled" : "does not exist on this node and cannot be pulled";
+            throw new TaskControllerException($"image {image.Familiar} {problem}: {error}")
             {
                 Reason = EngineTexts.IsLoginRequired(error) ? StatusReason.ImageDenied : StatusReason.ImageMissing,
             };
         }
 
         DockerLog.LocalImageUsed(logger, image.Familiar, error);
+    }
+
+    private async Task<string?> QueuePullAsync(
+        ImageReference image,
+        AuthConfig? credentials,
+        bool hasFallback,
+        PullProgress progress,
+        CancellationToken stop
+    )
+    {
+        SemaphoreSlim slots = hasFallback ? _refreshSlots : _slots;
+        progress.Text = $"waiting to pull image {image.Familiar}";
+        if (!await slots.WaitAsync(hasFallback ? options.PullStallTimeout : Timeout.InfiniteTimeSpan, stop))
+        {
+            return "too many other images are being updated";
+        }
+
+        try
+        {
+            long started = time.GetTimestamp();
+            progress.Text = $"pulling image {image.Familiar}";
+            TimeSpan stall = hasFallback ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal;
+            string? error = await TryPullAsync(image, credentials, stall, progress, stop);
+            DockerMeter.RecordPull(time.GetElapsedTime(started), succeeded: error is null);
+            return error;
+        }
+        finally
+        {
+            slots.Release();
+        }
     }
 
     private async Task<bool> IsLocalAsync(ImageReference image, CancellationToken stop)
@@ -127,12 +186,18 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     }
 
     // Returns null for success, or the error text. If the connection to the engine is lost, throws, because the image may be valid.
-    private async Task<string?> TryPullAsync(ImageReference image, AuthConfig? credentials, TimeSpan stall, CancellationToken stop)
+    private async Task<string?> TryPullAsync(
+        ImageReference image,
+        AuthConfig? credentials,
+        TimeSpan stall,
+        PullProgress progress,
+        CancellationToken stop
+    )
     {
         EngineSession session = await access.ConnectAsync(stop);
         using var silence = new CancellationTokenSource(stall, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(stop, silence.Token);
-        var progress = new PullProgress(() => silence.CancelAfter(stall));
+        progress.Answered = () => silence.CancelAfter(stall);
         try
         {
             var desired = new ImagesCreateParameters { FromImage = $"{image.Registry}/{image.Repository}", Tag = image.PullTag };
@@ -154,14 +219,27 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     }
 
     // Reports are processed directly on the reader's thread, to keep their order. The Progress class of .NET would use other threads.
-    private sealed class PullProgress(Action answered) : IProgress<JSONMessage>
+    private sealed class PullProgress(string image) : IProgress<JSONMessage>
     {
+        private readonly Dictionary<string, (long Current, long Total)> _layers = [];
+
+        public Action? Answered { get; set; }
+
+        public string? Text { get; set; }
+
         public string? Error { get; private set; }
 
         public void Report(JSONMessage value)
         {
-            answered();
+            Answered?.Invoke();
             Error ??= value.Error?.Message;
+            if (value is { ID: { } layer, Progress: { Current: long current, Total: long total and > 0 } })
+            {
+                // The count restarts when the engine extracts a layer.
+                _layers[layer] = (Math.Max(current, _layers.GetValueOrDefault(layer).Current), total);
+                long done = _layers.Values.Sum(static l => l.Current) >> 20;
+                Text = $"pulling image {image}: {done} of {_layers.Values.Sum(static l => l.Total) >> 20} MiB";
+            }
         }
     }
 }

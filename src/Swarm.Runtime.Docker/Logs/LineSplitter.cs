@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Net;
+using System.Runtime.InteropServices;
 using System.Text;
 using Swarm.Api;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Logs;
 
@@ -27,7 +29,6 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     private bool _isStamp = true;
     private bool _isDetails;
     private bool _isWithin;
-    private bool _wasCut;
     private int _chunkBytes;
 
     /// <summary>Adds bytes and returns the lines that are now complete.</summary>
@@ -61,7 +62,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         AddTimestampAsText(lines);
         if (_line.Count > 0)
         {
-            EndLine(lines);
+            lines.Add(Cut(_line.Count, isPartial: true));
         }
 
         return lines;
@@ -147,10 +148,9 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     private void Add(byte b, List<TaskLogLine> lines)
     {
         _line.Add(b);
-        if (_line.Count >= maxLineBytes)
+        if (_line.Count > maxLineBytes)
         {
-            lines.Add(Cut());
-            _wasCut = true;
+            lines.Add(Cut(LogSelection.FragmentLength(CollectionsMarshal.AsSpan(_line), maxLineBytes), isPartial: true));
         }
 
         if (++_chunkBytes == ChunkBytes)
@@ -162,23 +162,17 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
 
     private void EndLine(List<TaskLogLine> lines)
     {
-        // If the line was split exactly at its end, there is no text left.
-        if (_line.Count > 0 || !_wasCut)
-        {
-            lines.Add(Cut());
-        }
-
+        lines.Add(Cut(_line.Count, isPartial: false));
         _isStamp = true;
         _isWithin = false;
-        _wasCut = false;
     }
 
     // Terminals end their lines with \r\n. The first character belongs to the line, as in "docker logs".
-    private TaskLogLine Cut()
+    private TaskLogLine Cut(int length, bool isPartial)
     {
-        byte[] data = [.. _line];
-        _line.Clear();
-        return new TaskLogLine(_time, stream, data) { Details = _lineDetails };
+        byte[] data = CollectionsMarshal.AsSpan(_line)[..length].ToArray();
+        _line.RemoveRange(0, length);
+        return new TaskLogLine(_time, stream, data) { Details = _lineDetails, IsPartial = isPartial };
     }
 
     // The engine uses nine decimal places, but .NET supports seven. The rest is cut off and not rounded. With a rounded time, a later read

@@ -13,6 +13,13 @@ internal static class ContainerVolumes
 {
     private const string All = "*";
 
+    /// <summary>Gets whether a task is a run, a sandbox or part of a batch job, whose anonymous volumes would pile up.</summary>
+    public static bool IsShortLived(ClusterTask task) => TaskSettings.IsStandalone(task) || task.JobIteration is not null;
+
+    /// <summary>Gets whether none of a container's anonymous volumes needs to be kept.</summary>
+    public static bool AreAllTemporary(ContainerInspectResponse? container) =>
+        container?.Config?.Labels is { } labels && labels.TryGetValue(ContainerLabels.TemporaryVolumes, out string? paths) && paths == All;
+
     /// <summary>Adds the labels that give a new volume its identity, and that mark the volumes without data.</summary>
     public static void Mark(ClusterTask task, CreateContainerParameters container)
     {
@@ -29,7 +36,7 @@ internal static class ContainerVolumes
         }
 
         // The plan adds the volumes for copies of secrets after the mounts of the spec.
-        string[] temporary = LocalVolumes.MayLoseData(task.ServiceAnnotations)
+        string[] temporary = IsShortLived(task) || LocalVolumes.MayLoseData(task.ServiceAnnotations)
             ? [All]
             :
             [

@@ -14,6 +14,7 @@ namespace Swarm.Runtime.Docker;
 internal sealed partial class DockerTaskController
 {
     private static readonly TimeSpan MaxStreamsApart = TimeSpan.FromMilliseconds(10);
+    private static readonly byte[] RotationNotice = "[the start of the output may have been dropped because the log is full]"u8.ToArray();
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
         LogSubscriptionOptions options,
@@ -39,6 +40,8 @@ internal sealed partial class DockerTaskController
         DateTimeOffset? after = null;
         var last = new Dictionary<LogStream, DateTimeOffset>();
         int skip = LogSelection.Skip(options);
+        LogRotation? rotation = new(_container.LastState?.HostConfig?.LogConfig);
+        DateTimeOffset begun = services.Time.GetUtcNow();
         while (true)
         {
             // The times of the last lines from earlier reads. Lines up to these times are skipped. During one read, times can go back
@@ -65,6 +68,17 @@ internal sealed partial class DockerTaskController
                 if (skip-- <= 0)
                 {
                     yield return line;
+                }
+
+                // Only reading the stored lines reveals that the log is full, so the notice cannot come first.
+                if (rotation is not null && (!options.Follow || line.Timestamp <= begun))
+                {
+                    rotation.Add(line.Data.Span, lines: 1);
+                    if (rotation.MayHaveDropped && !line.IsPartial)
+                    {
+                        rotation = null;
+                        yield return new TaskLogLine(line.Timestamp, line.Stream, RotationNotice);
+                    }
                 }
             }
 

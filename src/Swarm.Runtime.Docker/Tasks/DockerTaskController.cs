@@ -4,8 +4,11 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Archives;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Internal;
@@ -21,6 +24,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ITaskLogSource,
         ITaskExecSource,
         ITaskUsageSource,
+        ITaskProgressSource,
         IContainerStatusSource,
         IMountedVolumesSource,
         IPortStatusSource
@@ -30,6 +34,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
+    private readonly ArchiveTransfers _transfers = new(services.Access, services.Time);
+    private readonly BusyBox _tools = new(services, task.NodeId);
     private ClusterTask _task = task;
     private bool _isClosed;
 
@@ -37,6 +43,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private string _unhealthy = "";
     private bool _hasEndedEarly;
     private bool _hasStartedContainer;
+    private volatile ImageReference? _image;
+    private bool _mayHaveClosedInput = task.Status?.State == Api.TaskState.Starting;
+
+    // Set between creating a run's container and trying to start it, when there is no need to ask the engine for its state.
+    private volatile HostConfig? _justCreated;
+
+    public string? Progress => _container.Id is null && _image is { } image ? services.Puller.GetProgress(image) : null;
 
     public string? Volumes { get; private set; }
 
@@ -60,7 +73,9 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ContainerPlan plan = await PlanAsync(stop);
                 await services.Capabilities.ApplyAsync(_task, plan.Create.HostConfig!, stop);
                 IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
-                await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
+                _image = plan.Image;
+                await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, ImagePuller.GetPolicy(_task.Spec.Container), stop);
+                ConfigureStreams(plan.Create);
                 await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
                 await services.EndFormerWorkAsync(stop);
@@ -71,24 +86,47 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 await services.Egress.PrepareAsync(_task, plan.Create, stop);
                 await _container.CreateAsync(plan.Create, stop);
                 await ConnectAsync(joins, stop);
+                _justCreated = plan.Create.StdinOnce ? plan.Create.HostConfig : null;
             },
             cancellationToken
         );
 
-    public Task StartAsync(CancellationToken cancellationToken = default) =>
+    public async Task StartAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            await StartContainerAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is TaskExitException or TaskControllerException { Kind: TaskControllerErrorKind.Fatal })
+        {
+            _attachment?.Abandon();
+            throw;
+        }
+    }
+
+    private Task StartContainerAsync(CancellationToken cancellationToken) =>
         CallAsync(
             async stop =>
             {
-                ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
-                if (_container.Id is not null)
+                HostConfig? host = _justCreated;
+                _justCreated = null;
+                bool started = false;
+                if (host is null)
                 {
-                    // The container existed after prepare.
-                    ContainerExitStatus.ThrowIfGone(found, _container.Name);
+                    ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
+                    if (_container.Id is not null)
+                    {
+                        // The container existed after prepare.
+                        ContainerExitStatus.ThrowIfGone(found, _container.Name);
+                    }
+
+                    started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
+                    host = found.HostConfig;
                 }
 
-                bool started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
                 if (!started)
                 {
+                    await KeepTmpVisibleAsync(host, stop);
                     if (services.Files.IsNeeded(_task))
                     {
                         ContainerPlan plan = await PlanAsync(stop);
@@ -100,10 +138,15 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
                     await services.Egress.EnforceAsync(_task, dependencies, stop);
                     _hasStartedContainer = true;
-                    await _container.StartAsync(stop);
+                    await _container.StartAsync(_attachment, stop);
                 }
 
-                await WaitHealthyAsync(stop);
+                _attachment?.Settle();
+                if (_attachment is null || _task.Spec.Container.Healthcheck is not { Test: [Core.ContainerBuilder.NoTest] })
+                {
+                    await WaitHealthyAsync(stop);
+                }
+
                 if (started)
                 {
                     throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
@@ -143,7 +186,15 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 }
 
                 _container.KeepStopped();
-                bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
+                if (IsStandalone && end is not null && IsOfEarlierBoot(end))
+                {
+                    // The exit code is the result of the reboot, not of the program.
+                    throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
+                }
+
+                bool outOfMemory = end is not null
+                    && !_container.IsStopped
+                    && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
                 NoteEnd(end);
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
                 if (IsOfEarlierBoot(end!))
@@ -154,38 +205,21 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             cancellationToken
         );
 
-    public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(
-            async stop =>
-            {
-                if (await _container.FindIdAsync(stop))
-                {
-                    await StopAsync(stop);
-                }
-            },
-            cancellationToken
-        );
+    public Task ShutdownAsync(CancellationToken cancellationToken = default) => EndAsync(StopAsync, cancellationToken);
 
-    public Task TerminateAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(
-            async stop =>
-            {
-                if (await _container.FindIdAsync(stop))
-                {
-                    await _container.KillAsync(stop);
-                }
-            },
-            cancellationToken
-        );
+    public Task TerminateAsync(CancellationToken cancellationToken = default) => EndAsync(_container.KillAsync, cancellationToken);
 
     public Task RemoveAsync(CancellationToken cancellationToken = default) =>
         CallAsync(
             async stop =>
             {
+                _attachment?.Abandon();
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    await _container.RemoveAsync(mayHaveData: services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly), stop);
+                    bool mayHaveData = !ContainerVolumes.IsShortLived(_task)
+                        && services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly);
+                    await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
                 }
 
                 // A node with networks of the cluster removes all unused networks in the background.
@@ -205,7 +239,15 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        if (await _container.FindAsync(cancellationToken) is not { } container)
+
+        // The other calls keep a standalone task's state current. Reading it again would be slower, and wait for any file transfer.
+        ContainerInspectResponse? known = IsStandalone && !_container.IsBeingRemoved ? _container.LastState : null;
+        if (known is null && _justCreated is not null && !_container.IsBeingRemoved)
+        {
+            return new ContainerStatus { ContainerId = _container.Id };
+        }
+
+        if ((known ?? await _container.FindAsync(cancellationToken)) is not { } container)
         {
             return null;
         }
@@ -222,7 +264,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        return await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
+        bool mayHavePorts = !IsStandalone || _task.Endpoint is { Ports.Count: > 0 };
+        return mayHavePorts && await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
     }
 
     public async ValueTask DisposeAsync()
@@ -231,9 +274,25 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         {
             _isClosed = true;
             await _closed.CancelAsync();
+            _attachment?.Detach();
             services.OnControllerClosed(_task.Id);
         }
     }
+
+    private Task EndAsync(Func<CancellationToken, Task> end, CancellationToken cancellationToken) =>
+        CallAsync(
+            async stop =>
+            {
+                // A finished run needs no call, which could interrupt the collection of its files.
+                if (!(IsStandalone && _container.HasExited) && await _container.FindIdAsync(stop))
+                {
+                    await _transfers.PreemptAsync(end(stop));
+                }
+
+                _attachment?.Abandon();
+            },
+            cancellationToken
+        );
 
     private void NoteEnd(ContainerInspectResponse? end) =>
         _hasEndedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < MinRunWithData;

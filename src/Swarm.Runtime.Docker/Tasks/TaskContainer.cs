@@ -24,6 +24,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private static readonly TimeSpan MaxUnreadableTime = TimeSpan.FromMinutes(5);
     private readonly TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isStopped;
+    private readonly Lock _lock = new();
+    private volatile ContainerInspectResponse? _lastState;
 
     // The last reason why the engine could not read the container. Empty if it always could.
     private volatile string _unreadable = "";
@@ -41,6 +43,15 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>True if this node has stopped or killed the container.</summary>
     public bool IsStopped => _isStopped;
+
+    /// <summary>Gets whether this node has begun to remove the container.</summary>
+    public bool IsBeingRemoved { get; private set; }
+
+    /// <summary>Gets the state that was last read. Null if none was, or if the container is gone.</summary>
+    public ContainerInspectResponse? LastState => _lastState;
+
+    /// <summary>Gets whether the program is known to have exited.</summary>
+    public bool HasExited => _lastState is { } state && ContainerExitStatus.HasEnded(state);
 
     /// <summary>Finds the container.</summary>
     /// <returns>Its state. Null if it does not exist, or if the container with this name belongs to somebody else.</returns>
@@ -182,15 +193,23 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>Starts the program of the container.</summary>
     /// <exception cref="TaskExitException">The container was removed.</exception>
-    public async Task StartAsync(CancellationToken stop)
+    public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
     {
         await services.Starts.WaitAsync(stop);
         try
         {
+            await (attachment?.ConnectAsync() ?? Task.CompletedTask);
             await services.Access.CallAsync<bool>((client, token) => client.Containers.StartContainerAsync(Id!, null, token), stop);
+        }
+        catch (SwarmException)
+        {
+            attachment?.OnEngineLost();
+            throw;
         }
         catch (DockerApiException e)
         {
+            attachment?.Detach();
+
             // Engines return different errors if a container is removed while it starts. So the state of the container is checked.
             if (ContainerExitStatus.IsRemoved(await InspectAsync(Id!, stop)))
             {
@@ -241,7 +260,17 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <param name="stop">Ends the wait.</param>
     public async Task RemoveAsync(bool mayHaveData, CancellationToken stop)
     {
-        await (mayHaveData ? services.RemoveAndKeepDataAsync(Id!, task.Id, stop) : services.RemoveAsync(Id!, stop));
+        IsBeingRemoved = true;
+        if (mayHaveData)
+        {
+            await services.RemoveAndKeepDataAsync(Id!, task.Id, stop);
+        }
+        else if (await services.RemoveAsync(Id!, stop))
+        {
+            _lastState = null;
+            return;
+        }
+
         await WaitUntilAsync(static c => c is null, stop);
     }
 
@@ -250,8 +279,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         services.Ended.Add(task.Id);
 
-        // This finds a container that was started again before its task was in the list.
-        services.Ended.Check(Id!, task.Id);
+        // This finds a container that was started again before its task was in the list. A standalone task has no replacement.
+        if (!TaskSettings.IsStandalone(task))
+        {
+            services.Ended.Check(Id!, task.Id);
+        }
     }
 
     // An engine that cannot read its disk says nothing about the container. It may still run, so callers try again.
@@ -259,7 +291,17 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         try
         {
-            return await services.InspectAsync(container, stop);
+            ContainerInspectResponse? found = await services.InspectAsync(container, stop);
+            lock (_lock)
+            {
+                // Responses can overtake each other, but an exit is final.
+                if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
+                {
+                    _lastState = found;
+                }
+            }
+
+            return found;
         }
         catch (DockerApiException e)
         {

@@ -29,6 +29,15 @@ public interface INodeImages
     /// <exception cref="Swarm.Core.SwarmException">The archive is not valid, or the disk is full.</exception>
     Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken = default);
 
+    /// <summary>Pulls an image from its registry.</summary>
+    /// <param name="name">The image name, with an optional tag or digest.</param>
+    /// <param name="registryAuth">The encoded registry credentials, or an empty string.</param>
+    /// <param name="cancellationToken">Cancels the wait. The pull may continue.</param>
+    /// <returns>The image, with only its name.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The pull failed.</exception>
+    Task<IReadOnlyList<NodeImage>> PullAsync(string name, string registryAuth, CancellationToken cancellationToken = default) =>
+        throw new Core.SwarmException(Core.SwarmErrorCode.Unimplemented, "this node's executor cannot pull images");
+
     /// <summary>Removes a name from an image. If the image has no other name, it is deleted.</summary>
     /// <param name="name">The name or the id of the image.</param>
     /// <param name="force">True to remove the image also if it has other names, or if a stopped container uses it.</param>

@@ -159,6 +159,56 @@ public class ImagePullerTests
         Assert.Equal(pulls, fake.Calls.Count(static call => call.Path == "/images/create"));
     }
 
+    [Theory]
+    [InlineData(PullPolicy.Always, true, 1, true)]
+    [InlineData(PullPolicy.Missing, true, 0, false)]
+    [InlineData(PullPolicy.Missing, false, 1, true)]
+    [InlineData(PullPolicy.Never, true, 0, false)]
+    [InlineData(PullPolicy.Never, false, 0, true)]
+    public async Task Prepare_FailingRegistry_FollowsThePolicy(PullPolicy policy, bool isLocal, int pulls, bool fails)
+    {
+        await using FakeEngine fake = Engine(FailAsync, isLocal);
+        await using var executor = new DockerExecutor(fake.Options());
+        await using var task = OneContainer.ControllerOf(executor, OneContainer.Task(s => new ContainerBuilder(s).Pull(policy)));
+
+        Exception? error = await Record.ExceptionAsync(() => task.PrepareAsync(Cancel));
+
+        Assert.Equal(fails ? typeof(TaskControllerException) : null, error?.GetType());
+        Assert.Equal(pulls, fake.Calls.Count(static call => call.Path == "/images/create"));
+    }
+
+    [Fact]
+    public async Task Prepare_SlowPull_ReportsProgressAndDoesNotBlockLocalImages()
+    {
+        await using var fake = new FakeEngine(static call =>
+            call.Path switch
+            {
+                "/images/create" => call.Query.Contains("huge", StringComparison.Ordinal) ? StallAsync(call) : PulledAsync(call),
+                "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
+                _ => call.Path.Contains("busybox", StringComparison.Ordinal) ? call.JsonAsync("{}") : call.RejectAsync(404, "missing"),
+            }
+        );
+        DockerExecutorOptions options = fake.Options();
+        options.MaxConcurrentPulls = 1;
+        options.PullStallTimeout = TimeSpan.FromMinutes(10);
+        await using var executor = new DockerExecutor(options);
+        await using ITaskController slow = OneContainer.ControllerOf(executor, OneContainer.Task(static s => s.Image = "huge"));
+        await using ITaskController local = OneContainer.ControllerOf(executor, OneContainer.Task());
+        Task pulling = slow.PrepareAsync(Cancel);
+        await Eventually.TrueAsync(() => ((ITaskProgressSource)slow).Progress == "pulling image huge:latest: 1 of 4 MiB");
+
+        await local.PrepareAsync(Cancel).WaitAsync(TestLimits.Hang, Cancel);
+
+        Assert.False(pulling.IsCompleted);
+
+        static async Task StallAsync(FakeCall call)
+        {
+            await call.BeginAsync();
+            await call.ChunkAsync("""{"id":"layer","progressDetail":{"current":1048576,"total":4194304}}""" + "\r\n");
+            await call.HangAsync();
+        }
+    }
+
     private static async Task FailAsync(FakeCall call)
     {
         await call.BeginAsync();

@@ -105,6 +105,10 @@ public class LineSplitterTests
     }
 
     [Fact]
+    public void Take_FragmentsAndUnterminatedLine_ArePartial() =>
+        Assert.Equal([true, false, true], Split($"{T1}{new string('x', 200)}\n{T2}42", 100).Select(static line => line.IsPartial));
+
+    [Fact]
     public void End_HalfALine_IsGiven()
     {
         Assert.Equal(["half"], Split($"{T1}half").Select(Text));

@@ -30,6 +30,7 @@ public class TaskEndTests
 
         TaskExitException end = await EndAsync(fake);
         Assert.Equal(code, end.ExitCode);
+        Assert.Equal(outOfMemory, end.IsOutOfMemory);
         Assert.Equal(text, end.Message);
     }
 

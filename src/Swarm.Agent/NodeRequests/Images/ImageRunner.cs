@@ -89,6 +89,7 @@ internal sealed partial class ImageRunner(
         {
             NodeImagesRequest.RequestOneofCase.List => await images.ListAsync(request.List.Name, request.List.WithLayers, guard.Token),
             NodeImagesRequest.RequestOneofCase.Remove => await images.RemoveAsync(request.Remove.Name, request.Remove.Force, guard.Token),
+            NodeImagesRequest.RequestOneofCase.Pull => await images.PullAsync(request.Pull.Name, request.Pull.RegistryAuth, guard.Token),
             NodeImagesRequest.RequestOneofCase.Load => await LoadAsync(images, requests, guard.Token),
             _ => throw new SwarmException(
                 SwarmErrorCode.Unimplemented,

@@ -70,6 +70,20 @@ internal sealed partial class NodeRequestsService
             UseImagesAsync(request.Nodes, new NodeImagesRequest { List = request }, results, static _ => Task.CompletedTask, client)
         );
 
+    internal Task PullImageAsync(PullImageRequest request, IServerStreamWriter<NodeImagesResult> results, ServerCallContext context)
+    {
+        if (Swarm.Core.Internal.ImageReference.FindProblem(request.Name) is { } problem)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
+        }
+
+        LogImages(_logger, Describe(context.GetCaller()), $"pulls image {request.Name} on nodes");
+        CancellationToken client = context.CancellationToken;
+        return _runner.Mailbox.RunAsync(() =>
+            UseImagesAsync(request.Nodes, new NodeImagesRequest { Pull = request }, results, static _ => Task.CompletedTask, client)
+        );
+    }
+
     internal Task RemoveImageAsync(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> results, ServerCallContext context)
     {
         if (request.Name.Length == 0)

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet.Models;
+
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>What an OCI runtime lets the host see of its containers.</summary>
+/// <param name="UsesHostKernel">Whether the container's processes and sockets are known to be those of the host's kernel.</param>
+/// <param name="IsGVisor">Whether the runtime is gVisor.</param>
+/// <param name="HidesRoot">Whether the runtime caches or overlays the root file system, so that the engine's view of it is stale.</param>
+internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVisor, bool HidesRoot)
+{
+    public static ContainerRuntime Of(HostConfig? host, SystemInfoResponse? engine)
+    {
+        string name = host?.Runtime is { Length: > 0 } chosen ? chosen : engine?.DefaultRuntime ?? "";
+        RuntimeWithStatus? runtime = null;
+        _ = engine?.Runtimes?.TryGetValue(name, out runtime);
+        string program = runtime?.Path is { Length: > 0 } path ? Path.GetFileName(path) : runtime?.Type ?? name;
+        bool isShared = string.Join('=', runtime?.Args ?? []).Contains("-file-access=shared", StringComparison.Ordinal);
+        return new ContainerRuntime(
+            UsesHostKernel: program is "runc" or "crun" or "io.containerd.runc.v2" or "nvidia-container-runtime",
+            IsGVisor: program.Contains("runsc", StringComparison.Ordinal),
+            HidesRoot: runtime is not null && program == "runsc" && !isShared
+        );
+    }
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker.Exec;
+
+/// <summary>A container in which programs can be started.</summary>
+internal sealed record ExecTarget(DockerServices Services, ContainerInspectResponse Container, BusyBox Tools)
+{
+    public bool UsesHostKernel => Services.Options.UseHostKernel && ContainerRuntime.Of(Container.HostConfig, Services.Info).UsesHostKernel;
+}
+
+/// <summary>
+/// The process of an engine exec. The engine keeps it running when its client disconnects, and cannot signal it. So it gets a unique
+/// environment variable, the marker, by which a script in the container finds it and its children.
+/// </summary>
+internal sealed class ExecProcess(ExecTarget target, string execId, string marker, string user)
+{
+    // The engine interprets these keys itself, and then disconnects from the program. The default is Ctrl-P, Ctrl-Q, which shells use.
+    private const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
+
+    private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
+
+    // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker.
+    private static readonly string SignalScript = """
+        for process in /proc/[0-9]*; do
+            while IFS= read -r line || [ -n "$line" ]; do
+                case $line in *"$1"*) kill -"$2" "-${process#/proc/}" || kill -"$2" "${process#/proc/}"; break ;; esac
+            done <"$process/environ"
+        done 2>/dev/null
+        """.ReplaceLineEndings("\n");
+
+    public string ExecId => execId;
+
+    /// <summary>Gets the string that <see cref="Parse"/> accepts.</summary>
+    public string Handle => $"{execId}:{marker}:{user}";
+
+    public DockerServices Services => target.Services;
+
+    public static ExecProcess? Parse(ExecTarget target, string handle) =>
+        handle.Split(':', 3) is [string id, string variable, string owner] ? new ExecProcess(target, id, variable, owner) : null;
+
+    /// <summary>Creates an exec, which <see cref="ExecConnection.OpenAsync"/> starts.</summary>
+    /// <exception cref="DockerApiException">The engine rejected the program.</exception>
+    /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
+    public static async Task<ExecProcess> CreateAsync(ExecTarget target, ExecStart start, CancellationToken stop)
+    {
+        string variable = $"SWARM_EXEC_ID={SystemIdGenerator.Instance.NewId()}";
+        var parameters = new ContainerExecCreateParameters
+        {
+            AttachStdin = true,
+            AttachStdout = true,
+            AttachStderr = true,
+            TTY = start.TerminalSize is not null,
+            Cmd = [.. start.Command],
+            Env = [.. start.Env, variable],
+            User = start.User,
+            WorkingDir = start.Dir,
+            DetachKeys = UnusedKeys,
+        };
+        ContainerExecCreateResponse created = await target.Services.Access.CallAsync<ContainerExecCreateResponse>(
+            (client, token) => client.Exec.CreateContainerExecAsync(target.Container.ID, parameters, token),
+            stop
+        );
+        return new ExecProcess(target, created.ID, variable, start.User);
+    }
+
+    /// <summary>Gets the state, or null if the container has stopped or the engine has forgotten the exec.</summary>
+    public async Task<ContainerExecInspectResponse?> InspectAsync(CancellationToken stop)
+    {
+        try
+        {
+            return await Services.Access.CallAsync<ContainerExecInspectResponse>(
+                (client, token) => client.Exec.InspectContainerExecAsync(execId, token),
+                stop
+            );
+        }
+        catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Waits for the start, which happens after the engine has accepted the connection. Returns false if it failed.</summary>
+    public async Task<bool> WaitForStartAsync(CancellationToken stop) =>
+        await PollAsync(static state => state.Pid != 0 || state.ExitCode is not null, stop) is not { Pid: 0, ExitCode: 126 or 127 or 128 };
+
+    // The output can end a moment before the engine knows the exit code.
+    public async Task<int> WaitAsync(CancellationToken stop) =>
+        (int)((await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop))?.ExitCode ?? ContainerExitStatus.Killed);
+
+    /// <summary>Gives the process a moment to exit, and returns whether it did.</summary>
+    public async Task<bool> WaitBrieflyAsync(CancellationToken stop)
+    {
+        long begun = Services.Time.GetTimestamp();
+        return await PollAsync(state => !state.Running || Services.Time.GetElapsedTime(begun) > GracePeriod, stop) is not { Running: true };
+    }
+
+    /// <summary>Hangs up on the process, and then kills what is left. Failures are logged.</summary>
+    public async Task StopAsync(bool linger = false)
+    {
+        CancellationToken never = CancellationToken.None;
+        try
+        {
+            if (linger ? !await WaitBrieflyAsync(never) : await InspectAsync(never) is { Running: true })
+            {
+                await SignalAsync("HUP", never);
+                _ = await WaitBrieflyAsync(never);
+
+                // Children can outlive the program.
+                await SignalAsync("KILL", never);
+                await RequireExitAsync(never);
+            }
+        }
+        catch (Exception e) when (e is DockerApiException or SwarmException)
+        {
+            string reason = e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message;
+            DockerLog.ExecNotStopped(Services.Logger, target.Container.ID, reason);
+        }
+    }
+
+    public async Task KillAsync(CancellationToken stop)
+    {
+        if (await InspectAsync(stop) is not { Running: true } state)
+        {
+            return;
+        }
+
+        // Unlike the script, this also works when the container has used up its pid limit.
+        if (OperatingSystem.IsLinux() && target.UsesHostKernel && HostKernel.TryKill(target.Container.ID, state.Pid, marker))
+        {
+            return;
+        }
+
+        try
+        {
+            await SignalAsync("KILL", stop);
+        }
+        catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+        {
+            // The container has just stopped.
+        }
+
+        await RequireExitAsync(stop);
+    }
+
+    private async Task RequireExitAsync(CancellationToken stop)
+    {
+        if (!await WaitBrieflyAsync(stop))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "cannot kill the program: it may have cleared its environment or used up the container's pid limit"
+            );
+        }
+    }
+
+    private async Task<ContainerExecInspectResponse?> PollAsync(Func<ContainerExecInspectResponse, bool> isDone, CancellationToken stop)
+    {
+        TimeSpan delay = TimeSpan.FromMilliseconds(2);
+        while (true)
+        {
+            ContainerExecInspectResponse? state = await InspectAsync(stop);
+            if (state is null || isDone(state))
+            {
+                return state;
+            }
+
+            await Task.Delay(delay, Services.Time, stop);
+            delay = delay < MaxPollDelay ? delay * 1.5 : delay;
+        }
+    }
+
+    private async Task SignalAsync(string signal, CancellationToken stop)
+    {
+        if (!await TrySignalAsync(["/bin/sh"], signal, stop))
+        {
+            await target.Tools.InstallAsync(target.Container, stop);
+            _ = await TrySignalAsync([BusyBox.Program, "sh"], signal, stop);
+        }
+    }
+
+    // Runs as the same user as the program, because other users may not read its environment.
+    private Task<bool> TrySignalAsync(string[] shell, string signal, CancellationToken stop) =>
+        Services.Access.CallAsync<bool>(
+            async (_, token) =>
+            {
+                var start = new ExecStart { Command = { shell, "-c", SignalScript, "swarm-kill", marker, signal }, User = user, Dir = "/" };
+                ExecProcess script = await CreateAsync(target, start, token);
+                using ExecConnection connection = await ExecConnection.OpenAsync(Services.Access, script.ExecId, null, token);
+
+                // The script is silent, so any output is an error, such as a missing shell.
+                return await connection.ReadAsync(token) is null;
+            },
+            stop
+        );
+}

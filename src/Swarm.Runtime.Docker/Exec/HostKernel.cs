@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.Versioning;
+using Docker.DotNet.Models;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Docker.Exec;
+
+/// <summary>Shortcuts for a root process that shares its kernel with a container. Each verifies that it has found the right one.</summary>
+[SupportedOSPlatform("linux")]
+internal static class HostKernel
+{
+    private const int SigKill = 9;
+
+    /// <summary>Creates a TCP socket in a container's network namespace, or returns null if this process cannot enter it.</summary>
+    public static Socket? TryCreateSocket(ContainerInspectResponse container, IPAddress address)
+    {
+        // Unlike a pid, the namespace's random file name cannot mean something else on this machine. The host network has no such name.
+        string? path = container.NetworkSettings?.SandboxKey;
+        if (!Environment.IsPrivilegedProcess || !File.Exists(path) || Path.GetFileName(path) == "default")
+        {
+            return null;
+        }
+
+        try
+        {
+            return NamespaceThread.RunIn(path, () => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Kills the process groups that are in an exec's session or have its marker. Returns false if it found none.</summary>
+    public static bool TryKill(string containerId, long enginePid, string marker)
+    {
+        if (!Environment.IsPrivilegedProcess)
+        {
+            return false;
+        }
+
+        bool killed = false;
+        foreach (string process in Directory.GetDirectories("/proc").Where(static path => char.IsAsciiDigit(path[^1])))
+        {
+            try
+            {
+                if (!File.ReadAllText($"{process}/cgroup").Contains(containerId, StringComparison.Ordinal))
+                {
+                    continue;
+                }
+
+                string[] status = File.ReadAllLines($"{process}/status");
+                bool belongs =
+                    (ReadIds(status, "NSsid:") is [.., int session, > 0] && session == enginePid)
+                    || File.ReadAllText($"{process}/environ").Contains(marker, StringComparison.Ordinal);
+
+                // A group without an ID inside the container belongs to the runtime.
+                killed |= belongs && ReadIds(status, "NSpgid:") is [> 1 and int id, .., > 1] && LibC.kill(-id, SigKill) == 0;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The process has exited.
+            }
+        }
+
+        return killed;
+    }
+
+    // Gets an ID in each pid namespace, from ours to the container's. The engine's is the second to last.
+    private static int[] ReadIds(string[] status, string field) =>
+        [
+            .. status
+                .Where(line => line.StartsWith(field, StringComparison.Ordinal))
+                .TakeLast(1)
+                .SelectMany(static line => line.Split('\t').Skip(1))
+                .Select(static id => int.Parse(id, CultureInfo.InvariantCulture)),
+        ];
+}

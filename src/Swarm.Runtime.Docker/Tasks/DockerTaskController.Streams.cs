@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Runtime.CompilerServices;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Archives;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Exec;
+using ExecStart = Swarm.Api.Ext.ExecStart;
+
+namespace Swarm.Runtime.Docker;
+
+/// <content>Standard streams, commands, files and connections.</content>
+internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCommandSource, ITaskFileSource, ITaskConnectionSource
+{
+    private volatile RunAttachment? _attachment;
+
+    public TimeSpan? RunTime => _container is { HasExited: true, LastState: { } state } ? ContainerExitStatus.GetRunTime(state) : null;
+
+    private bool IsStandalone => TaskSettings.IsStandalone(_task);
+
+    public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    )
+    {
+        CheckOpen();
+        if (TaskSettings.GetMaxOutput(_task) is null)
+        {
+            throw Fatal("does not capture its output");
+        }
+
+        var attachment = new RunAttachment(services, _container, input, maxOutputBytes);
+        if (_justCreated is null)
+        {
+            await _container.WaitFoundAsync(cancellationToken);
+            ContainerInspectResponse? state = await _container.WaitUntilAsync(static _ => true, cancellationToken);
+            if (state is null || ContainerExitStatus.WasStarted(state) || _task.Status?.State.IsTerminal() == true)
+            {
+                attachment.Settle();
+            }
+
+            // An interrupted start can leave standard input closed. Failing to start is better than running without the input.
+            _mayHaveClosedInput |= _attachment is { HasConnected: true };
+            if (_mayHaveClosedInput && !input.IsEmpty)
+            {
+                attachment.Detach();
+            }
+        }
+
+        _attachment = attachment;
+        _ = cancellationToken.Register(attachment.Detach);
+        return attachment.ReadAsync(_closed.Token, cancellationToken);
+    }
+
+    public async Task<ITaskCommand> StartCommandAsync(
+        ExecStart start,
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ITaskCommand? command = null;
+        await CallAsync(
+            async stop =>
+            {
+                ExecTarget target = await FindRunningAsync(stop) ?? throw Fatal("is not running");
+                command = await DockerCommand.StartAsync(target, _transfers, start, input, maxOutputBytes, stop);
+            },
+            cancellationToken
+        );
+        return command!;
+    }
+
+    public async Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default)
+    {
+        CheckOpen();
+        return
+            await _container.FindAsync(cancellationToken) is { } state
+            && ExecProcess.Parse(new ExecTarget(services, state, _tools), id) is { } process
+            && (await process.InspectAsync(cancellationToken))?.ContainerID == state.ID
+            ? new DockerCommand(process, _transfers, connection: null, maxOutputBytes: 0)
+            : null;
+    }
+
+    public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
+    {
+        using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
+        using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
+        await archive.WriteAsync(files);
+    }
+
+    public async IAsyncEnumerable<TaskFile> ReadFilesAsync(
+        string path,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
+        using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
+        await foreach (TaskFile file in archive.ReadAsync(path))
+        {
+            yield return file;
+        }
+    }
+
+    public async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(port, IPEndPoint.MaxPort);
+        CheckOpen();
+        ExecTarget target = await FindRunningAsync(cancellationToken)
+            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {_task.Id} is not running");
+        try
+        {
+            return await ContainerSocket.ConnectAsync(target, port, cancellationToken);
+        }
+        catch (DockerApiException e)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"cannot connect to port {port}: {EngineAccess.GetMessage(e)}", e);
+        }
+    }
+
+    // The last state is good enough, because the engine checks again. Asking for a new one would wait for any file transfer.
+    private async Task<ExecTarget?> FindRunningAsync(CancellationToken stop)
+    {
+        ContainerInspectResponse? state = _container.LastState is { State.Running: true } last ? last : await _container.FindAsync(stop);
+        return state is { State.Running: true } ? new ExecTarget(services, state, _tools) : null;
+    }
+
+    private async Task<ContainerArchive> OpenArchiveAsync(ArchiveTransfer transfer, CancellationToken stop)
+    {
+        CheckOpen();
+        ContainerInspectResponse state = _container.LastState
+            ?? await _container.FindAsync(stop)
+            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {_task.Id} has no container");
+        ContainerRuntime runtime = ContainerRuntime.Of(state.HostConfig, services.Info);
+        return new ContainerArchive(services, state, transfer)
+        {
+            IsRootHidden = runtime.HidesRoot && (_hasStartedContainer || ContainerExitStatus.WasStarted(state)),
+            IsTmpHidden = runtime.IsGVisor && (!IsStandalone || _task.Spec.Container.ReadOnly),
+        };
+    }
+
+    private void ConfigureStreams(CreateContainerParameters create)
+    {
+        HostConfig host = create.HostConfig!;
+        if (TaskSettings.GetMaxOutput(_task) is { } maxOutput)
+        {
+            create.OpenStdin = true;
+            RunAttachment.Configure(create, maxOutput);
+        }
+        else if (IsStandalone)
+        {
+            create.OpenStdin = true;
+            if (host.ReadonlyRootfs || ContainerRuntime.Of(host, services.Info).HidesRoot)
+            {
+                host.Mounts = [.. host.Mounts ?? [], BusyBox.CreateMount(readOnly: true)];
+            }
+        }
+    }
+
+    // gVisor mounts its own tmpfs over an empty /tmp, where the engine could not copy files.
+    private async Task KeepTmpVisibleAsync(HostConfig? host, CancellationToken stop)
+    {
+        const string tmp = "/tmp";
+        bool isInRoot = host is { ReadonlyRootfs: false } && host.Mounts?.Any(static m => m.Target?.TrimEnd('/') == tmp) != true;
+        if (IsStandalone && isInRoot && ContainerRuntime.Of(host, services.Info).IsGVisor)
+        {
+            using ArchiveTransfer transfer = _transfers.Begin(stop);
+            using ArchiveUpload upload = await ArchiveUpload.OpenAsync(services, _container.Id!, "/", transfer);
+            await upload.AddAsync(tmp, new TaskFile(tmp) { Kind = TaskFileKind.Directory, Mode = (UnixFileMode)0b1_111_111_111 }, default);
+            await upload.AddAsync($"{tmp}/.swarm", new TaskFile(""), default);
+            await upload.CompleteAsync();
+        }
+    }
+}

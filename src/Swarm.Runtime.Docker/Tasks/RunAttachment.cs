@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Docker.Logs;
+
+namespace Swarm.Runtime.Docker;
+
+/// <summary>The standard streams of a run. Output comes from an attach connection, or from the engine's log if there is none.</summary>
+internal sealed class RunAttachment(DockerServices services, TaskContainer container, ReadOnlyMemory<byte> input, long maxOutputBytes)
+{
+    private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly OutputThrottle _throttle = new(maxOutputBytes, isLogged: true, services.Time);
+    private ReadOnlyMemory<byte> _input = input;
+    private volatile ExecConnection? _connection;
+    private volatile bool _isDetached;
+
+    public bool HasConnected => _connection is not null;
+
+    public static void Configure(CreateContainerParameters create, long maxOutput)
+    {
+        create.Tty = false;
+        create.StdinOnce = true;
+
+        // Unlike json-file, the local driver preserves bytes that are not valid UTF-8.
+        create.HostConfig!.LogConfig = new LogConfig
+        {
+            Type = LogRotation.LocalDriver,
+            Config = new Dictionary<string, string>
+            {
+                ["max-size"] = $"{(3 * maxOutput) + (16 << 20)}",
+                ["max-file"] = "2",
+                ["compress"] = "false",
+                ["mode"] = "blocking",
+            },
+        };
+    }
+
+    /// <summary>
+    /// Connects right before the start. The engine closes standard input for good when this connection closes, so there is no second try.
+    /// </summary>
+    public async Task ConnectAsync()
+    {
+        if (_connection is null && !_isDetached)
+        {
+            ExecConnection connection = await services.Access.CallAsync<ExecConnection>(
+                (_, token) => ExecConnection.AttachAsync(services.Access, container.Id!, token),
+                CancellationToken.None
+            );
+            _connection = connection;
+            _ = connection.SendInputAsync(_input);
+            _input = default;
+        }
+
+        if (_isDetached)
+        {
+            Detach();
+            throw new TaskControllerException("the connection to the container's standard input may have been lost before the start");
+        }
+    }
+
+    /// <summary>Signals that the program has started.</summary>
+    public void Settle() => _settled.TrySetResult();
+
+    /// <summary>Stops waiting for the start. If the program did run after all, its output comes from the log.</summary>
+    public void Abandon()
+    {
+        if (!_settled.Task.IsCompleted)
+        {
+            Detach();
+            Settle();
+        }
+    }
+
+    /// <summary>Gives up a connection that may be broken.</summary>
+    public void OnEngineLost()
+    {
+        if (_connection is not null)
+        {
+            Detach();
+        }
+    }
+
+    public void Detach()
+    {
+        _isDetached = true;
+        _connection?.Dispose();
+    }
+
+    public async IAsyncEnumerable<ExecChunk> ReadAsync(CancellationToken closed, [EnumeratorCancellation] CancellationToken detached)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(closed, detached);
+        CancellationToken stop = either.Token;
+        bool isComplete = false;
+        try
+        {
+            await _settled.Task.WaitAsync(stop);
+            while (_connection is { } connection && !_isDetached)
+            {
+                ExecChunk? chunk;
+                try
+                {
+                    chunk = await connection.ReadAsync(stop);
+
+                    // An engine that shuts down also closes the connection cleanly.
+                    if (chunk is null)
+                    {
+                        isComplete = container.HasExited || (await container.FindAsync(stop) is not null && container.HasExited);
+                        break;
+                    }
+                }
+                catch (SwarmException)
+                {
+                    break;
+                }
+
+                if (_throttle.Keep(chunk.Value) is { } kept)
+                {
+                    yield return kept;
+                }
+
+                // The engine does not report the exit until the output is drained (moby/moby#41827).
+                if (container is { IsStopped: false, IsBeingRemoved: false, HasExited: false })
+                {
+                    await _throttle.PauseAsync(stop);
+                }
+            }
+        }
+        finally
+        {
+            Detach();
+        }
+
+        // Following a log can miss its end (moby/moby#43860), so the last pass always starts after the exit.
+        while (!isComplete)
+        {
+            ContainerInspectResponse? state = await container.WaitUntilAsync(static _ => true, stop);
+            ContainerExitStatus.ThrowIfGone(state, container.Name);
+            if (!ContainerExitStatus.WasStarted(state!))
+            {
+                yield break;
+            }
+
+            isComplete = ContainerExitStatus.HasEnded(state!);
+            await using IAsyncEnumerator<ExecChunk> replay = ReplayAsync(state!, follow: !isComplete, stop).GetAsyncEnumerator(stop);
+            while (true)
+            {
+                try
+                {
+                    if (!await replay.MoveNextAsync())
+                    {
+                        break;
+                    }
+                }
+                catch (Exception e) when (!isComplete && EngineAccess.IsUnreachable(e))
+                {
+                    await Task.Delay(services.Options.ReconnectDelay, services.Time, stop);
+                    break;
+                }
+
+                yield return replay.Current;
+            }
+        }
+    }
+
+    // Yields the part of the log that has not been delivered yet.
+    private async IAsyncEnumerable<ExecChunk> ReplayAsync(
+        ContainerInspectResponse state,
+        bool follow,
+        [EnumeratorCancellation] CancellationToken stop
+    )
+    {
+        Dictionary<LogStream, long> offsets = [];
+        await foreach (ExecChunk chunk in ReadLogAsync(state, follow, stop))
+        {
+            if (offsets.Count == 0)
+            {
+                // Only a log that is still too small to have been rotated proves that this chunk is the first.
+                _ = await ReadLogAsync(state, follow: false, stop).CountAsync(stop);
+            }
+
+            long offset = offsets.GetValueOrDefault(chunk.Stream);
+            offsets[chunk.Stream] = offset + chunk.Data.Length;
+            int delivered = (int)Math.Clamp(_throttle.GetOffset(chunk.Stream) - offset, 0, chunk.Data.Length);
+            if (_throttle.Keep(new ExecChunk(chunk.Stream, chunk.Data[delivered..])) is { } kept)
+            {
+                yield return kept;
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<ExecChunk> ReadLogAsync(
+        ContainerInspectResponse state,
+        bool follow,
+        [EnumeratorCancellation] CancellationToken stop
+    )
+    {
+        EngineSession session = await services.Access.ConnectAsync(stop);
+        var parameters = new ContainerLogsParameters { ShowStdout = true, ShowStderr = true, Follow = follow };
+        using MultiplexedStream log = await session.Client.Containers.GetContainerLogsAsync(state.ID, parameters, stop);
+        var rotation = new LogRotation(state.HostConfig?.LogConfig);
+        byte[] buffer = new byte[ExecConnection.ChunkBytes];
+        while (await ExecConnection.ReadChunkAsync(log, buffer, stop) is { } chunk)
+        {
+            rotation.Add(chunk.Data.Span, chunk.Data.Span.Count((byte)'\n'));
+            if (rotation.MayHaveDropped)
+            {
+                throw new TaskControllerException("the output cannot be replayed: the engine has rotated its log");
+            }
+
+            yield return chunk;
+        }
+    }
+}

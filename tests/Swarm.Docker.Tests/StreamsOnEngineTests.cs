@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Docker;
+using Swarm.Tests.Engines;
+using ExecStart = Swarm.Api.Ext.ExecStart;
+
+namespace Swarm.Docker.Tests;
+
+/// <summary>The Docker-specific behavior of runs, files, commands and connections.</summary>
+public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) : IClassFixture<TaskOnEngineTests.SharedEngine>
+{
+    private const int MaxOutput = 100_000;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Attach_UnreadInputAndLongLine_IsExactLiveAndReplayed()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask run = Run(@"head -c 40000 /dev/zero; printf '\n\377'");
+        string expected = new string('\0', 40000) + "\n\u00ff";
+
+        Assert.Equal(expected, await TextAsync(await StartRunAsync(on.Controller(run), new byte[8 << 20])));
+
+        await on.RestartExecutorAsync();
+        var adopted = (ITaskAttachSource)on.Controller(run);
+        Assert.Equal(expected, await TextAsync(await adopted.AttachAsync(default, MaxOutput, Cancel)));
+        Assert.NotNull(adopted.RunTime);
+    }
+
+    [Fact]
+    public async Task Attach_RotatedLog_IsNotReplayedAndHasANotice()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask run = Run("head -c 40000000 /dev/zero; echo");
+        Assert.Equal(MaxOutput + 1, (await TextAsync(await StartRunAsync(on.Controller(run), []))).Length);
+
+        ITaskController adopted = on.Controller(run);
+        IAsyncEnumerable<ExecChunk> replay = await ((ITaskAttachSource)adopted).AttachAsync(default, MaxOutput, Cancel);
+
+        await Assert.ThrowsAsync<TaskControllerException>(async () => await replay.FirstAsync(Cancel));
+        TaskLogLine last = await ((ITaskLogSource)adopted).ReadLogsAsync(new(), Cancel).LastAsync(Cancel);
+        Assert.EndsWith("the log is full]", Encoding.UTF8.GetString(last.Data.Span), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Start_MissingExecutable_FailsAndLeavesNoVolume()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask run = Run("");
+        run.Spec.Container.Command[0] = "missing";
+        run.Spec.Container.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Volume, Target = "/etc" });
+        ITaskController task = on.Controller(run);
+
+        await Assert.ThrowsAsync<TaskControllerException>(() => StartRunAsync(task, []));
+        string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync()))).Mounts[0].Name;
+        await task.RemoveAsync(Cancel);
+
+        Assert.DoesNotContain((await on.Others.Volumes.ListAsync(new(), cancellationToken: Cancel)).Volumes ?? [], v => v.Name == volume);
+    }
+
+    [Fact]
+    public async Task Files_NamedUser_OwnsOnlyWhatIsCreated()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ITaskController task = await on.RunAsync(Sandbox("idle", static c => c.User = "nobody"));
+        string name = new('n', 150);
+
+        await WriteAsync(task, new TaskFile("/tmp") { Kind = TaskFileKind.Directory }, NewFile($"tmp/new/{name}", 3));
+
+        Assert.Equal(
+            "0 1777\n65534 755\n65534 644\n",
+            await ExecAsync(task, $"cd /tmp/new; ln {name} twin; stat -c '%u %a' .. . twin")
+        );
+        long[] lengths = await ((ITaskFileSource)task).ReadFilesAsync("/tmp/new", Cancel).Select(static f => f.Length).ToArrayAsync(Cancel);
+        Assert.Equal([0L, 3L, 3L], lengths);
+        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/etc", 1)));
+        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/dev/shm/hidden", 1)));
+    }
+
+    [Fact]
+    public async Task Files_FullDisk_IsResourceExhausted()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.StartAsync(new PrivateEngineOptions { DataSize = "64m" });
+        ITaskController task = await on.RunAsync(Sandbox("idle"));
+
+        await AssertFailsAsync(SwarmErrorCode.ResourceExhausted, WriteAsync(task, NewFile("/large", 80 << 20)));
+    }
+
+    // moby/moby#46782
+    [Fact]
+    public async Task Terminate_StalledDownload_AbortsIt()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ITaskController task = await on.RunAsync(Sandbox("idle"));
+        await ExecAsync(task, "truncate -s 1G /large");
+        await using IAsyncEnumerator<TaskFile> files = ((ITaskFileSource)task).ReadFilesAsync("/large", Cancel).GetAsyncEnumerator(Cancel);
+        Assert.True(await files.MoveNextAsync());
+
+        await task.TerminateAsync(Cancel);
+
+        await AssertFailsAsync(SwarmErrorCode.Aborted, files.Current.Content.CopyToAsync(Stream.Null, Cancel));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Connect_WithoutRoot_RelaysAndLeavesNoProcess(bool readOnly)
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        await using DockerExecutor executor = NewExecutor(isRoot: false);
+        ClusterTask sandbox = Sandbox("nc -ll -p 8001 -e sleep 999 & nc -ll -p 8000 -e wc -c", c => c.ReadOnly = readOnly);
+        await on.RunAsync(sandbox);
+        ITaskController task = executor.CreateController(sandbox, NoTaskDependencies.Instance);
+        var ports = (ITaskConnectionSource)task;
+        await ExecAsync(task, "until [ $(netstat -ltn | grep -c :800) = 2 ]; do sleep 0.05; done");
+
+        await AssertFailsAsync(SwarmErrorCode.FailedPrecondition, ports.ConnectAsync(1, Cancel));
+        await (await ports.ConnectAsync(8001, Cancel)).DisposeAsync();
+        await using TaskConnection connection = await ports.ConnectAsync(8000, Cancel);
+        await connection.WriteAsync(new byte[1_000_000], Cancel);
+        await connection.CompleteWritesAsync(Cancel);
+
+        using var reader = new StreamReader(connection);
+        Assert.Equal("1000000\n", await reader.ReadToEndAsync(Cancel));
+        await ExecAsync(task, "while ps | grep -q 'swar[m]'; do sleep 0.1; done");
+    }
+
+    [Theory]
+    [InlineData(false, "rm /bin/sh; echo ready; sleep 999 & wait")]
+    [InlineData(true, "exec env -i /bin/sh -c 'echo ready; sleep 999 & wait'")]
+    public async Task Kill_WithoutShellOrMarker_KillsTheCommand(bool isRoot, string script)
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        await using DockerExecutor executor = NewExecutor(isRoot);
+        ClusterTask sandbox = Sandbox("sleep 999");
+        await on.RunAsync(sandbox);
+        ITaskController task = executor.CreateController(sandbox, NoTaskDependencies.Instance);
+        await Assert.ThrowsAsync<TaskControllerException>(() => StartCommandAsync(task, "missing"));
+        await using ITaskCommand command = await StartCommandAsync(task, "sh", "-c", script);
+        await command.ReadOutputAsync(Cancel).FirstAsync(Cancel);
+
+        await command.KillAsync(Cancel);
+
+        Assert.Equal(137, await command.WaitAsync(Cancel));
+    }
+
+    private DockerExecutor NewExecutor(bool isRoot) =>
+        new(new DockerExecutorOptions { Endpoint = shared.Engine.Endpoint, ToolsImage = PrivateEngine.Image, UseHostKernel = isRoot });
+
+    private static ClusterTask Sandbox(string script, Action<Api.ContainerSpec>? change = null)
+    {
+        ClusterTask task = EngineUnderTest.TaskOf("task1", change);
+        task.ServiceId = "";
+        task.Spec.Container.Command.AddRange(["sh", "-c", script]);
+        new ContainerBuilder(task.Spec.Container).DropCapability("ALL").NoHealthCheck().Pull(PullPolicy.Never);
+        return task;
+    }
+
+    private static ClusterTask Run(string script)
+    {
+        ClusterTask task = Sandbox(script);
+        task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = $"{MaxOutput}";
+        return task;
+    }
+
+    private static async Task<IAsyncEnumerable<ExecChunk>> StartRunAsync(ITaskController task, byte[] input)
+    {
+        await task.PrepareAsync(Cancel);
+        IAsyncEnumerable<ExecChunk> output = await ((ITaskAttachSource)task).AttachAsync(input, MaxOutput, Cancel);
+        await task.StartAsync(Cancel);
+        return output;
+    }
+
+    private static Task<ITaskCommand> StartCommandAsync(ITaskController task, params string[] command) =>
+        ((ITaskCommandSource)task).StartCommandAsync(new ExecStart { Command = { command } }, default, MaxOutput, Cancel);
+
+    private static async Task<string> ExecAsync(ITaskController task, string script)
+    {
+        await using ITaskCommand command = await StartCommandAsync(task, "sh", "-c", script);
+        return await TextAsync(command.ReadOutputAsync(Cancel));
+    }
+
+    private static async Task<string> TextAsync(IAsyncEnumerable<ExecChunk> output)
+    {
+        List<ExecChunk> chunks = await output.ToListAsync(Cancel).AsTask().WaitAsync(TestLimits.Hang, Cancel);
+        return string.Concat(chunks.Select(static chunk => Encoding.Latin1.GetString(chunk.Data.Span)));
+    }
+
+    private static TaskFile NewFile(string path, int length) => new(path) { Content = new MemoryStream(new byte[length]), Length = length };
+
+    private static Task WriteAsync(ITaskController task, params TaskFile[] files) =>
+        ((ITaskFileSource)task).WriteFilesAsync(files.ToAsyncEnumerable(), Cancel);
+
+    private static async Task AssertFailsAsync(SwarmErrorCode code, Task call) =>
+        Assert.Equal(code, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
+}
