@@ -145,7 +145,7 @@ public sealed class TaskStreamServiceTests
     [Theory]
     [InlineData("")]
     [InlineData(WorkerClients.Full)]
-    public void Open_ByAWorker_IsAlwaysRejected(string workerClients)
+    public void Open_ServiceTaskFromAWorker_IsAlwaysRejected(string workerClients)
     {
         Cluster cluster = _world.State.All<Cluster>().Single();
         ClusterSpec spec = cluster.Spec.Clone();
@@ -161,16 +161,16 @@ public sealed class TaskStreamServiceTests
             )
         );
 
-        var e = Assert.Throws<RpcException>(() => _world.Do(_node.Mailbox, async () =>
-            {
-                await using IRpcConnection connection = _node.Connect();
-                using AsyncDuplexStreamingCall<TaskFrame, TaskFrame> call = new TaskStreams.TaskStreamsClient(connection.Invoker).Open();
-                await call.ResponseStream.MoveNext(default);
-            }));
+var e = Assert.Throws<SwarmException>(() => _world.Do(_node.Mailbox, async () =>
+{
+await using IRpcConnection connection = _node.Connect();
+await using TaskChannel channel = await TaskChannel.OpenAsync(connection.Invoker, Request(), _node.Mailbox.Time, default);
+await channel.ReadAsync(default);
+}));
 
-        Assert.Equal(StatusCode.PermissionDenied, e.StatusCode);
-        Assert.Contains("swarmctl client create", e.Status.Detail, StringComparison.Ordinal);
-    }
+Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+Assert.Contains(workerClients.Length == 0 ? "--worker-clients" : "swarmctl client create", e.Message, StringComparison.Ordinal);
+}
 
     // Accepts one operation, as an agent does.
     private static void Serve(FakeNode node, Action<TaskChannel> serve) =>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;

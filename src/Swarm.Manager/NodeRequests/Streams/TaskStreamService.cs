@@ -6,6 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
