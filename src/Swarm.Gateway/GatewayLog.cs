@@ -92,4 +92,10 @@ internal static partial class GatewayLog
         Message = "the gateway stops, and aborts {Count} requests in progress. To wait longer than {Timeout}, set --gateway-stop-timeout"
     )]
     public static partial void RequestsAborted(ILogger logger, int count, string timeout);
+
+    [LoggerMessage(EventId = 1114, Message = "a request for sandbox {Sandbox} failed with status {Status}: {Reason}")]
+    public static partial void SandboxRequestFailed(ILogger logger, LogLevel level, string sandbox, int status, string reason);
+
+    [LoggerMessage(EventId = 1115, Level = LogLevel.Information, Message = "dropped a malformed cookie from sandbox {Sandbox}")]
+    public static partial void SandboxCookieDropped(ILogger logger, string sandbox);
 }

@@ -12,7 +12,6 @@ internal static class CommandSuggestion
     {
         ["ps"] = "swarmctl task ls",
         ["info"] = "swarmctl cluster inspect",
-        ["run"] = "swarmctl service create",
         ["logs"] = "swarmctl service logs",
         ["exec"] = "swarmctl task exec",
         ["images"] = "swarmctl image ls",

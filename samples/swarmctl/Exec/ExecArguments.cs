@@ -19,6 +19,10 @@ internal static class ExecArguments
             Arity = ArgumentArity.OneOrMore,
         };
 
+    /// <summary>Creates the argument for a command that overrides an image's default.</summary>
+    public static Argument<string[]> CreateOptional() =>
+        new(Name) { Description = "Command and arguments. They follow the image and all flags", Arity = ArgumentArity.ZeroOrMore };
+
     /// <summary>Marks the words that are not flags of this tool.</summary>
     /// <param name="words">The words after the name of the program.</param>
     /// <returns>The same words, or words with two dashes after the task.</returns>

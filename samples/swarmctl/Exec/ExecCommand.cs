@@ -49,7 +49,7 @@ internal static class ExecCommand
     }
 
     // A name has priority over the beginning of an id.
-    private static async Task<ClusterTask> FindTaskAsync(Invocation run, string reference)
+    internal static async Task<ClusterTask> FindTaskAsync(Invocation run, string reference)
     {
         string[] parts = reference.Split('.', 2);
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(new() { Names = { parts[0] } }, run.Cancellation);

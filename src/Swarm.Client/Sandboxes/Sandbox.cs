@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -78,8 +79,12 @@ public partial class Sandbox
     /// <param name="options">The input, timeout and other options.</param>
     /// <param name="cancellationToken">Detaches from a command that has an ID, and kills one that has none.</param>
     /// <returns>The outcome, exit code and output.</returns>
-    public virtual async Task<RunResult> ExecAsync(IReadOnlyList<string> command, CommandOptions? options = null, CancellationToken cancellationToken = default)
+    public virtual Task<RunResult> ExecAsync(IReadOnlyList<string> command, CommandOptions? options = null, CancellationToken cancellationToken = default) =>
+        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Exec, _session.Calls.Time, span => ExecCoreAsync(command, options, span, cancellationToken));
+
+    private async Task<RunResult> ExecCoreAsync(IReadOnlyList<string> command, CommandOptions? options, Activity? span, CancellationToken cancellationToken)
     {
+        span?.SetTag(SandboxTelemetry.TaskIdTag, TaskId);
         ArgumentNullException.ThrowIfNull(command);
         options ??= new CommandOptions();
         CommandStart start = CreateCommand(command, options);

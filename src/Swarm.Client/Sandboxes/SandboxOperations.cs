@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -124,7 +125,10 @@ public class SandboxOperations
     public virtual async Task<bool> RemovePoolAsync(string name, CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Sandboxes.RemovePoolAsync(new() { Name = name }, cancellationToken: cancellationToken))).Existed;
 
-    internal async Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken)
+    internal Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken) =>
+        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _calls.Time, span => RunCoreAsync(run, options, span, cancellationToken));
+
+    private async Task<RunResult> RunCoreAsync(SandboxBuilder run, RunOptions options, Activity? span, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
@@ -141,6 +145,7 @@ public class SandboxOperations
         }
 
         SandboxSession session = await CreateAsync(new CreateSandboxRequest { Id = options.Id ?? "", Spec = spec }, cancellationToken);
+        span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
             return await AttachAsync(session, run, options, cancellationToken);
@@ -195,9 +200,17 @@ public class SandboxOperations
         }
     }
 
-    private async Task<Sandbox> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken)
+    private Task<Sandbox> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken) =>
+        SandboxTelemetry.MeasureAsync(
+            request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create,
+            _calls.Time,
+            span => OpenCoreAsync(request, input, span, cancellationToken)
+        );
+
+    private async Task<Sandbox> OpenCoreAsync(CreateSandboxRequest request, SandboxInput input, Activity? span, CancellationToken cancellationToken)
     {
         SandboxSession session = await CreateAsync(request, cancellationToken);
+        span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
             if (input.Sources.Count > 0)

@@ -10,6 +10,9 @@ public static class SwarmTelemetry
     /// <summary>The metrics and activities of a node and its features, and the state of its cluster.</summary>
     public const string Hosting = "Swarm.Hosting";
 
+    /// <summary>The metrics and activities of runs, sandboxes and their commands, as seen by the caller.</summary>
+    public const string Client = "Swarm.Client";
+
     /// <summary>The metrics and activities of the agent, which runs the tasks of a node.</summary>
     public const string Agent = "Swarm.Agent";
 
@@ -42,9 +45,9 @@ public static class SwarmTelemetry
 
     /// <summary>Gets the names of all meters.</summary>
     /// <value>A new array for each call.</value>
-    public static string[] Meters => [Hosting, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
+    public static string[] Meters => [Hosting, Client, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
 
     /// <summary>Gets the names of all activity sources.</summary>
     /// <value>A new array for each call.</value>
-    public static string[] ActivitySources => [Hosting, Agent, InProcess, Store, RpcServer];
+    public static string[] ActivitySources => [Hosting, Client, Agent, InProcess, Store, RpcServer];
 }

@@ -116,7 +116,8 @@ internal static class StreamCases
         var tree = await ReadTreeAsync(bench, subject, "tree");
         ExpectListing(":Directory, empty:Directory, short:File, sub dir:Directory, sub dir/ü:File, tool:File", tree);
         ExpectBytes("the nested file", Payload, tree["sub dir/ü"].Content);
-        ExpectBytes("the overwritten file", [42], (await ReadTreeAsync(bench, subject, "tree/short"))[""].Content);
+        byte[] overwritten = (await ReadTreeAsync(bench, subject, "tree/short"))[""].Content;
+ExpectBytes("the overwritten file", [42], overwritten);
         CaseContext.Require(tree["tool"].File.Mode == Executable, $"an executable file has the mode {tree["tool"].File.Mode}");
     }
 

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The <c>swarmctl sandbox</c> commands.</summary>
+internal static class SandboxCommands
+{
+    public static Command Build(Cli cli) => Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Remove(cli));
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        var filter = new FilterFlag("label=KEY or label=KEY=VALUE", [FilterFlag.Label]);
+        Option<bool> all = new("--all", "-a") { Description = "Include runs" };
+        return cli.CreateCommand("ls", "List sandboxes", [all, filter.Option, .. flags.Symbols], async run =>
+        {
+            SandboxInfo[] found = await run
+                .Client.Sandboxes.ListAsync(new() { IncludeRuns = run.Get(all) }, run.Cancellation)
+                .Select(static sandbox => sandbox.Info)
+                .Where(info => filter.Matches(run, (_, label) => FilterFlag.HasLabel(info.Labels, label)))
+                .ToArrayAsync(run.Cancellation);
+            found = Names.Sort(found, static s => s.Id);
+            Names names = await run.ReadNamesAsync();
+            run.PrintList(
+                flags,
+                found,
+                static s => s.Id,
+                () =>
+                    TextTable.Of<SandboxInfo>(
+                        found,
+                        ("ID", static s => s.Id),
+                        ("Kind", static s => s.IsRun ? "run" : "sandbox"),
+                        ("Image", static s => s.Image),
+                        ("State", static s => s.State.ToString().ToUpperInvariant()),
+                        ("Node", s => names.Node(s.NodeId)),
+                        ("Task ID", static s => s.TaskId),
+                        ("Expires In", s => s.ExpiresAt is { } time ? Human.FormatDuration(time.ToDateTimeOffset() - run.Now) : ""),
+                        ("Message", static s => s.Message)
+                    )
+            );
+        });
+    }
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string[]> ids = new("sandbox ID") { Description = "Exact IDs of sandboxes or runs", Arity = ArgumentArity.OneOrMore };
+        return cli.CreateCommand("remove", "Kill sandboxes or runs, and delete their files", [ids], run =>
+            run.ForEachAsync(ids, async id =>
+            {
+                if (!await run.Client.Sandboxes.RemoveAsync(id, run.Cancellation))
+                {
+                    throw new SwarmException(SwarmErrorCode.NotFound, $"sandbox '{id}' not found. Run 'swarmctl sandbox ls --all'");
+                }
+
+                await run.Output.WriteLineAsync(id);
+            })
+        );
+    }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The sandbox or task that a command line names. An exact sandbox ID takes precedence.</summary>
+internal sealed record TaskTarget(string TaskId, Sandbox? Sandbox)
+{
+    public const string Help = "a sandbox ID, a task ID, a task name such as web.2, or a service";
+
+    public static async Task<TaskTarget> FindAsync(Invocation run, string reference)
+    {
+        try
+        {
+            if (await run.Client.Sandboxes.FindAsync(reference, run.Cancellation) is { } sandbox)
+            {
+                return new TaskTarget(sandbox.TaskId, sandbox);
+            }
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+        {
+            // A cluster without sandboxes still has tasks.
+        }
+
+        try
+        {
+            return new TaskTarget((await ExecCommand.FindTaskAsync(run, reference)).Id, null);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        {
+            throw new SwarmException(e.Code, $"no sandbox, task or service matches '{reference}'", e);
+        }
+    }
+
+    public static string CheckPath(string path)
+    {
+        Cli.Require(path.Length > 0 && !path.Split('/').Contains(".."), $"the remote path '{path}' must not be empty or contain '..'");
+        return path;
+    }
+
+    public static Task WarnAboutSkippedAsync(Invocation run, IReadOnlyDictionary<string, string> files) =>
+        run.WarnAsync(files.Select(static file => ForeignText.Clean($"skipped '{file.Key}': {file.Value}")));
+}
