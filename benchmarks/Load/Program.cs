@@ -11,6 +11,7 @@ using Load.InProcessLoad;
 using Load.LargeSnapshot;
 using Load.MeshLoad;
 using Load.NetworkingLoad;
+using Load.RunLoad;
 using Load.Scale;
 using Load.ShopTour;
 using Load.WaitingClients;
@@ -27,6 +28,7 @@ const string Usage = """
       failover EMBEDDED_HOST KILLS
       shop SHOP once|stay
       docker SWARMD [--runs N] [--replicas N] [--rounds N] [--log-level LEVEL]
+      runs process|container|pool [ROUNDS]
       waiting-clients SWARMD [--clients N] [--services N] [--seconds N] [--rounds N]
       large-snapshot (write DIRECTORY GIB | restart DIRECTORY)
       net [ROUNDS]
@@ -64,6 +66,10 @@ switch (args)
         return await ProcessRun.RunAsync((state, stop) => new ShopScenario(program, state, stop).RunAsync(stays: mode == "stay"));
     case ["docker", .. string[] rest]:
         return await DockerScenario.RunAsync(rest);
+    case ["runs", "process" or "container" or "pool", .. { Length: <= 1 }]:
+        return await ProcessRun.RunAsync((state, stop) =>
+            new RunScenario(state, int.Parse(args.ElementAtOrDefault(2) ?? "3", null), stop).RunAsync(args[1])
+        );
     case ["waiting-clients", .. string[] rest]:
         return await WaitingScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

@@ -35,6 +35,8 @@
 #                             failed calls (default: 100 kills of the leader and 100 of a follower)
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
+#   runs process|container|pool [ROUNDS]
+#                             RunAsync versus Process.Start or Docker.DotNet, or a warm claim versus a cold start (default: 3 rounds)
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
 #                             clients that wait for services, as `docker service create` does, beside a Docker Engine
 #   net [ROUNDS]              the configuration of the kernel beside the usual tools, DNS, and overlays (default: 7 rounds). If this kernel has no IPVS,
@@ -79,6 +81,12 @@ bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
 bench_scheduler() { build_and_run benchmarks/Micro --filter '*Scheduling*' --inProcess "$@"; }
 bench_raft_parts() { build_and_run benchmarks/Micro --filter '*Raft*' --inProcess "$@"; }
+
+bench_runs() {
+  [ "${1:-process}" = process ] || need_engine || exit 1
+  calibrate 1
+  exec "$load" runs "$@"
+}
 
 bench_failover() {
   build_with_dotnet samples/EmbeddedHost

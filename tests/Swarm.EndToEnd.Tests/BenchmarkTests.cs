@@ -19,12 +19,15 @@ public sealed class BenchmarkTests
     [InlineData("raft 1")]
     [InlineData("converge 1 3 30")]
     [InlineData("inproc 100 1")]
+    [InlineData("runs process 1")]
     [InlineData("failover 1")]
     public Task Script_Succeeds(string arguments) => RunScriptAsync(arguments);
 
     [Theory]
     [Needs(TestMachine.Root, "dockerd")]
     [InlineData("docker --runs 1 --replicas 2 --rounds 1")]
+    [InlineData("runs container 1")]
+    [InlineData("runs pool 1")]
     [InlineData("waiting-clients --clients 2 --services 2 --seconds 1 --rounds 1")]
     public Task Script_WithDockerEngines_Succeeds(string arguments) => RunScriptAsync(arguments);
 

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net.Http.Json;
+using Swarm.Client;
+using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>A <c>Swarm.Sandboxes.Host</c> process. <see cref="Client"/> reaches it through its control socket.</summary>
+internal sealed class ApplicationProcess : LabApplication
+{
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TestLimits.Hang };
+    private readonly SandboxLab _lab;
+    private NodeProcess? _process;
+    private volatile bool _isReady;
+
+    public ApplicationProcess(SandboxLab lab, string name, PrivateEngine engine)
+        : base(lab.PathOf(name))
+    {
+        _lab = lab;
+        string socket = Path.Combine(Home, "control.sock");
+        Client = new SwarmClient(socket);
+        Variables = new()
+        {
+            ["HOME"] = Home,
+            ["DOCKER_HOST"] = engine.Endpoint.OriginalString,
+            ["ASPNETCORE_URLS"] = $"http://{WebAddress}",
+            ["ASPNETCORE_CONTENTROOT"] = Directory.CreateDirectory(Path.Combine(Home, "content")).FullName,
+            ["Swarm__Hostname"] = name,
+            ["Swarm__StateDirectory"] = Path.Combine(Home, "state"),
+            ["Swarm__Addresses__ControlSocket"] = socket,
+        };
+    }
+
+    public string WebAddress { get; } = $"127.0.0.1:{TestPorts.Take()}";
+
+    public Dictionary<string, string> Variables { get; }
+
+    public int Pid => _process!.Pid;
+
+    public override SwarmClient Client { get; }
+
+    public override bool IsRunning => _isReady;
+
+    protected override IEnumerable<string> Log => _process?.Output.Split('\n') ?? [];
+
+    public async Task StartAsync(params string[] launcher)
+    {
+        string[] command = [.. launcher, Tool.Path("Swarm.Sandboxes.Host")];
+        _process = NodeProcess.StartProgram(command[0], Variables, command[1..]);
+        await Eventually.TrueAsync($"{Name} is ready", ProbeAsync);
+        _isReady = true;
+    }
+
+    public async Task KillAsync()
+    {
+        _isReady = false;
+        if (_process is { } process)
+        {
+            _process = null;
+            await process.KillAsync();
+            await process.DisposeAsync();
+        }
+    }
+
+    public Task<T> GetAsync<T>(string path)
+        where T : struct => _http.GetFromJsonAsync<T>(new Uri($"http://{WebAddress}/{path}"));
+
+    /// <summary>Has the application call <c>RunAsync</c>, with the input on stdin and in <c>/in</c>. Collects <c>/data/out</c>.</summary>
+    /// <returns>The result, or null if the test killed the application first.</returns>
+    public async Task<RunResult?> RunAsync(string? id, string script, byte[] input)
+    {
+        NodeProcess? process = _isReady ? _process : null;
+        try
+        {
+            var request = new { id, SandboxLab.Image, script, _lab.Shared, input };
+            using HttpResponseMessage response = await _http.PostAsJsonAsync(new Uri($"http://{WebAddress}/run"), request);
+            if (!response.IsSuccessStatusCode)
+            {
+                Assert.Fail($"{Name} failed to run '{script}': {await response.Content.ReadAsStringAsync()}");
+            }
+
+            return await response.Content.ReadFromJsonAsync<RunResult>();
+        }
+        catch (HttpRequestException) when (process is null || process != _process)
+        {
+            return null;
+        }
+        catch (TaskCanceledException e)
+        {
+            throw new TimeoutException($"{Name} returned no result for '{script}'", e);
+        }
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await Client.DisposeAsync();
+        await KillAsync();
+        _http.Dispose();
+    }
+
+    private async Task<bool> ProbeAsync()
+    {
+        Assert.True(_process!.IsRunning, $"{Name} exited during startup");
+        try
+        {
+            using HttpResponseMessage response = await _http.GetAsync(new Uri($"http://{WebAddress}/health/ready"));
+            return response.IsSuccessStatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+}

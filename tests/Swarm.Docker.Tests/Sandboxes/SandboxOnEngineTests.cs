@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>Runs and sandboxes on one node with a real engine, through the public client.</summary>
+public sealed class SandboxOnEngineTests
+{
+    // Key sequences that make the engine detach a terminal. Here, they must be plain data.
+    private static readonly byte[] DetachKeys = [0x10, 0x11, 0, 0, 0];
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public Task BareImage_SandboxThenRunThenShutdown_IsByteExactAndLeavesNothing() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            await UseBareSandboxAsync(lab, app.Client);
+            byte[] input = [.. DetachKeys, .. RandomBytes(300_000)];
+            byte[] file = RandomBytes(100_000, seed: 2);
+
+            RunResult result = await app.Client.RunAsync(
+                Sandbox.Image(BareImage).Command(Binary, "tee", "/data/copy").Input(input).File("/data/a/b", file).Collect("/data")
+            );
+            await app.StopAsync();
+
+            result.Expect(r => r.IsSuccess && r.StandardOutput.IsExactly(input) && r.StandardError.IsExactly([]));
+            result.Expect(r => r.HasFile("/data/copy", input) && r.HasFile("/data/a/b", file));
+            Assert.Equal("", await lab.ListEngineObjectsAsync());
+        });
+
+    [Fact]
+    [Needs("setpriv")]
+    public Task Application_WithOnlyTheDockerSocket_RunsCopiesExecutesAndConnects() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            ApplicationProcess app = lab.Add(new ApplicationProcess(lab, "unprivileged", engine));
+            (await Tool.RunProgramAsync("chown", null, "-R", "65534", app.Home, engine.Endpoint.AbsolutePath)).Succeeded();
+            await app.StartAsync("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "--no-new-privs");
+            Assert.Matches(@"(?s)Uid:(\t65534){4}.*CapEff:\t0{16}", await File.ReadAllTextAsync($"/proc/{app.Pid}/status"));
+            byte[] input = RandomBytes(100_000);
+
+            RunResult? result = await app.RunAsync(id: null, "cat; cp /in /data/out", input);
+
+            result!.Expect(r => r.IsSuccess && r.StandardOutput.IsExactly(input) && r.HasFile("/data/out", input));
+            await UseBareSandboxAsync(lab, app.Client);
+            await lab.WaitForNoLeftoversAsync(app.Client);
+        });
+
+    [Fact]
+    public Task Application_Restarted_ReattachesToRunsAndCommands() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("idle"));
+            await sandbox.UploadAsync("/notes", "kept");
+            using var detach = new CancellationTokenSource();
+            using var printed = new MemoryStream();
+            string[] command = ["sh", "-c", Script("command")];
+            string[] runs = ["exits-meanwhile", "exits-later"];
+            Task[] calls =
+            [
+                sandbox.ExecAsync(command, new() { Id = "command", StandardOutput = printed }, detach.Token),
+                .. runs.Select(id => app.Client.RunAsync(lab.Shell(Script(id)), new RunOptions { Id = id }, detach.Token)),
+            ];
+            await Eventually.TrueAsync(() => printed.Length > 0 && runs.All(id => lab.CountMarks(id) > 0));
+            await detach.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(calls));
+
+            await app.StopAsync();
+            lab.Mark("exits-meanwhile.go");
+            await Eventually.TrueAsync("one run has exited", async () =>
+                (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
+            );
+            await app.StartAsync();
+
+            Sandbox same = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("idle"));
+            Assert.Equal(sandbox.TaskId, same.TaskId);
+            (await same.ExecAsync(["cat", "/notes"])).ExpectExit(0, "kept");
+            lab.Mark("command.go");
+            lab.Mark("exits-later.go");
+            RunResult resumed = await same.ExecAsync(command, new() { Id = "command" });
+            resumed.Expect(static r => r is { Outcome: RunOutcome.Exited, ExitCode: 7, StandardOutput: { Text: "before", IsTruncated: true } });
+            Assert.Equal(1, lab.CountMarks("command"));
+            foreach (string id in runs)
+            {
+                RunResult result = await app.Client.RunAsync(lab.Shell(Script(id)), new RunOptions { Id = id });
+                result.Expect(static r => r.ExitCode == 7 && r.StandardOutput.IsExactly([.. "before"u8, 0xff, .. "after"u8]), $"all output of {id}");
+                Assert.Equal(1, lab.CountMarks(id));
+                await app.Client.Sandboxes.RemoveAsync(id);
+            }
+
+            await same.RemoveAsync();
+            await lab.WaitForNoLeftoversAsync(app.Client);
+
+            static string Script(string id) =>
+                $@"printf before; echo >>/shared/{id}; until [ -e /shared/{id}.go ]; do sleep 0.1; done; printf '\377after'; exit 7";
+        });
+
+    [Fact]
+    public Task TwoApplications_OneEngineAndTheSameIds_DoNotInterfere() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication first = await lab.StartApplicationAsync();
+            Sandbox kept = await first.Client.Sandboxes.GetOrCreateAsync("alice", EchoServer.File("/owner", "first"));
+            await using Stream connection = await kept.ConnectAsync(EchoPort);
+            SandboxBuilder run = lab.Shell("cat | tee /data/out").Collect("/data/out");
+            var options = new RunOptions { Id = "report" };
+            (await first.Client.RunAsync(run.Input("first"), options)).ExpectExit(0, "first");
+
+            // A node looks for orphaned containers when it starts.
+            EmbeddedApplication second = await lab.StartApplicationAsync(first.Engine);
+            (await second.Client.RunAsync(run.Input("second"), options)).ExpectExit(0, "second");
+            await second.StopAsync();
+            await second.StartAsync();
+            await UseBareSandboxAsync(lab, second.Client);
+            await second.Client.Sandboxes.RemoveAsync("report");
+            await second.StopAsync();
+
+            await connection.ExpectEchoAsync();
+            (await kept.ExecAsync([Binary, "cat", "/owner"])).ExpectExit(0, "first");
+            (await first.Client.RunAsync(run.Input("first"), options)).Expect(static r => r.HasFile("/data/out", [.. "first"u8]));
+            await first.Client.Sandboxes.RemoveAsync("report");
+            await kept.RemoveAsync();
+            await lab.WaitForNoLeftoversAsync(first.Client);
+        });
+
+    [Fact]
+    public Task Sandbox_MainProgramExits_KeepsItsLogsAndIsNotReplaced() =>
+        RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            SandboxBuilder spec = lab.Shell("echo hello; echo >>/shared/starts; until [ -e /shared/go ]; do sleep 0.1; done; exit 3");
+            Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", spec);
+            Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, 512 << 20);
+
+            lab.Mark("go");
+            await Eventually.TrueAsync("it has stopped", async () => (await swarm.Sandboxes.FindAsync("alice"))?.State == SandboxState.Stopped);
+
+            Assert.Equal("hello\n", (await sandbox.ReadLogsAsync().SingleAsync()).Data.ToStringUtf8());
+            await Assert.ThrowsAsync<SandboxStoppedException>(() => swarm.Sandboxes.GetOrCreateAsync("alice", spec));
+            Assert.Equal(1, lab.CountMarks("starts"));
+        });
+
+    private static async Task UseBareSandboxAsync(SandboxLab lab, SwarmClient swarm)
+    {
+        Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", EchoServer);
+
+        // Without a volume, the checks for leftover volumes would prove nothing.
+        Assert.Contains("volume ", await lab.ListEngineObjectsAsync(), StringComparison.Ordinal);
+
+        byte[] bytes = [.. DetachKeys, .. RandomBytes(100_000)];
+        using var downloaded = new MemoryStream();
+        await sandbox.UploadAsync("/work/file", new MemoryStream(bytes));
+        await sandbox.DownloadAsync("/work/file", downloaded);
+        Assert.Equal(bytes, downloaded.ToArray());
+        RunResult both = await sandbox.ExecAsync([Binary, "cat", "/work/file", "-"], new() { Input = bytes });
+        both.Expect(r => r.IsSuccess && r.StandardOutput.IsExactly([.. bytes, .. bytes]));
+
+        RunResult slow = await sandbox.ExecAsync([Binary, "sleep", "3600"], new() { Timeout = TimeSpan.FromMilliseconds(300) });
+        slow.Expect(static r => r.Outcome == RunOutcome.TimedOut);
+        RunResult processes = await sandbox.ExecAsync([Binary, "ps"]);
+        processes.Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("sleep 3600", StringComparison.Ordinal));
+
+        await using (TaskConnection connection = await sandbox.ConnectAsync(EchoPort))
+        {
+            await connection.ExpectEchoAsync();
+            await connection.CompleteWritesAsync();
+            Assert.Equal(0, await connection.ReadAsync(new byte[1]));
+        }
+
+        await sandbox.RemoveAsync();
+    }
+}
