@@ -154,6 +154,13 @@ internal sealed class DashboardServer
         await ApiResponse.WriteAsync(http, details, DashboardJson.Default.WorkDetails);
     }
 
+    public async Task GetSandboxesAsync(HttpContext http)
+    {
+        var reader = new SandboxReader(_client.Sandboxes);
+        SandboxPage page = await reader.ReadAsync(http.GetText("filter"), http.GetText("page"), http.RequestAborted);
+        await ApiResponse.WriteAsync(http, page, DashboardJson.Default.SandboxPage);
+    }
+
     public async Task GetJobsAsync<T>(HttpContext http, Func<JobReader, Task<T>> read, JsonTypeInfo<T> type)
     {
         var reader = new JobReader(http, _client.JobHistory, await _access.GetPrivacyAsync(http), _options.TraceUrl);

@@ -112,6 +112,7 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/changes", Handle(static (s, http) => s.GetChangesAsync(http)));
         api.MapGet("/work", Handle(static (s, http) => s.GetWorkAsync(http)));
         api.MapGet("/claims", Handle(static (s, http) => s.GetClaimsAsync(http)));
+        api.MapGet("/sandboxes", Handle(static (s, http) => s.GetSandboxesAsync(http)));
         api.MapGet("/features", Handle(static (s, http) => s.GetFeaturesAsync(http)));
         api.MapGet("/token", Handle(static (s, http) => s.GetPageTokenAsync(http)));
         MapJobs("/report", static jobs => jobs.ReadReportAsync(), DashboardJson.Default.QueueReport);

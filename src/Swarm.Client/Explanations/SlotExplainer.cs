@@ -187,6 +187,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             return (SlotCondition.Stopped, $"{end}, because it is no longer needed");
         }
 
+        if (TaskSettings.IsStandalone(task))
+        {
+            return (task.ObservedState() == TaskState.Complete ? SlotCondition.Completed : SlotCondition.Stopped, end + reason);
+        }
+
         return ServiceFailures.LimitOf(slot) is { } limit
             ? (SlotCondition.Stopped, $"{end}, and is not restarted, because {limit}{reason}")
             : (SlotCondition.Waiting, $"{end}, and does not have a replacement yet{reason}");

@@ -21,11 +21,12 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
 
     private readonly WorkActions _work = new(client.Work, client.JobHistory);
+    private readonly SandboxActions _sandboxes = new(client.Sandboxes);
 
     /// <summary>Gets the effects of an action. Changes nothing.</summary>
     /// <exception cref="SwarmException">The action is not possible, or a call failed.</exception>
     public async Task<ActionPreview> PreviewAsync(ActionRequest request, CancellationToken cancellationToken) =>
-        (await _work.PlanAsync(request, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
+        (await PlanWorkAsync(request, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
 
     /// <summary>Executes an action. For services and nodes, the managers record its origin.</summary>
     /// <exception cref="SwarmException">
@@ -33,7 +34,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     /// </exception>
     public async Task<ActionResult> RunAsync(ActionRequest request, CallOrigin origin, CancellationToken cancellationToken)
     {
-        if (await _work.PlanAsync(request, cancellationToken) is { } work)
+        if (await PlanWorkAsync(request, cancellationToken) is { } work)
         {
             RequireVersion(request, work.Preview);
             await work.ExecuteAsync(cancellationToken);
@@ -89,6 +90,9 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
                 throw new InvalidOperationException($"no method accepts {request.Descriptor.Name}");
         }
     }
+
+    private async Task<WorkPlan?> PlanWorkAsync(ActionRequest request, CancellationToken cancellationToken) =>
+        await _work.PlanAsync(request, cancellationToken) ?? await _sandboxes.PlanAsync(request, cancellationToken);
 
     private async Task<PlannedAction> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
     {

@@ -239,7 +239,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     private sealed record Selection(WorkSummary Queue, bool IsRetrying, IReadOnlyList<string> Ids, string Version);
 }
 
-/// <summary>An action of work with its preview. Immutable.</summary>
+/// <summary>An action on work or on a sandbox, with its preview. Immutable.</summary>
 /// <param name="ExecuteAsync">Makes the change.</param>
 /// <param name="Result">The text after the change.</param>
 internal sealed record WorkPlan(ActionPreview Preview, Func<CancellationToken, Task> ExecuteAsync, string Result);

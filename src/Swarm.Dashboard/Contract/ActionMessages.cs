@@ -34,8 +34,9 @@ internal sealed record ErrorBody(string Error);
 /// For a queue: <c>pauseQueue</c>, <c>resumeQueue</c>, <c>retryFailed</c>, <c>deleteFailed</c>, <c>retryJobs</c> or <c>deleteJobs</c>.
 /// For a schedule: <c>triggerSchedule</c>, <c>pauseSchedule</c> or <c>resumeSchedule</c>.
 /// For a claim: <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
+/// For a run or a sandbox: <c>removeSandbox</c>. For a warm pool: <c>removePool</c>.
 /// </param>
-/// <param name="Id">The id of the service, node, work or schedule.</param>
+/// <param name="Id">The id of the service, node, work, schedule, run, sandbox or pool.</param>
 internal sealed record ActionRequest(string Kind = "", string Id = "")
 {
     /// <summary>Gets the new number of tasks, for <c>scale</c>.</summary>

@@ -17,6 +17,7 @@ namespace Swarm.Dashboard.Contract;
 [JsonSerializable(typeof(Overview))]
 [JsonSerializable(typeof(IReadOnlyList<WorkRow>))]
 [JsonSerializable(typeof(WorkDetails))]
+[JsonSerializable(typeof(SandboxPage))]
 [JsonSerializable(typeof(Features))]
 [JsonSerializable(typeof(QueueReport))]
 [JsonSerializable(typeof(ListPage<CauseRow>))]

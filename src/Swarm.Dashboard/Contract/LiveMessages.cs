@@ -129,6 +129,9 @@ internal sealed record TaskRow(string Id, string State)
     /// <summary>Gets the id of the service. Null if the task belongs to none, for example the container of a user on a network.</summary>
     public string? Service { get; init; }
 
+    /// <summary>Gets the kind of a standalone task, such as <c>run</c> or <c>sandbox</c>. Null for other tasks.</summary>
+    public string? Kind { get; init; }
+
     /// <summary>Gets the id of the node. Null if the task has no node yet.</summary>
     public string? Node { get; init; }
 

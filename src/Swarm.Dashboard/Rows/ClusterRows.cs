@@ -40,7 +40,7 @@ internal sealed class ClusterRows : IClusterCopy
                 GetGroup(service.Id).Service = service;
                 break;
             case ClusterTask task:
-                GetGroup(task.ServiceId).Tasks[task.Id] = task;
+                GetGroup(task).Tasks[task.Id] = task;
                 break;
         }
     }
@@ -59,7 +59,7 @@ internal sealed class ClusterRows : IClusterCopy
                 GetGroup(o.Id).Service = null;
                 break;
             case ClusterTask task:
-                GetGroup(task.ServiceId).Tasks.Remove(o.Id);
+                GetGroup(task).Tasks.Remove(o.Id);
                 break;
         }
     }
@@ -175,6 +175,9 @@ internal sealed class ClusterRows : IClusterCopy
             _groups.Remove(id);
         }
     }
+
+    // A task without a service is its own group, so that a change to one sandbox does not recompute the rows of all the others.
+    private ServiceGroup GetGroup(ClusterTask task) => GetGroup(task.ServiceId.Length > 0 ? task.ServiceId : task.Id);
 
     // All callers change the group, so its rows must be computed again.
     private ServiceGroup GetGroup(string id)

@@ -39,6 +39,7 @@ internal static class TaskRows
         new(task.Id, Texts.Of(task.ObservedState()))
         {
             Service = Texts.OrNull(task.ServiceId),
+            Kind = TaskSettings.IsStandalone(task) ? Texts.OrNull(task.ServiceAnnotations.Name) : null,
             Node = Texts.OrNull(task.NodeId),
             Slot = task.Slot,
             IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
@@ -61,7 +62,9 @@ internal static class TaskRows
     private static bool IsCanary(ClusterTask task, Service? service) =>
         service is not null && service.HasActiveCanaries() && SpecForm.HasSameWork(task.Spec, service.Spec.Task);
 
-    private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
+    // Finished runs are kept for their results, and would crowd out the tasks that are using a node.
+    private static bool IsCurrent(ClusterTask task) =>
+        !task.ObservedState().IsTerminal() || (task.DesiredState <= TaskState.Complete && !TaskSettings.IsStandalone(task));
 
     // The restart policy can prevent a replacement. Then the slot stays without a current task. A slot above the number of replicas is no
     // longer needed, and a task of an earlier run of a batch job is history.

@@ -24,6 +24,7 @@ import { nodeView } from './views/node.js';
 import { nodesView } from './views/nodes.js';
 import { networksView, secretsView, volumesView } from './views/objects.js';
 import { queuesView, queueView } from './views/queues.js';
+import { sandboxesView, sandboxLogsView, usesSandboxes } from './views/sandboxes.js';
 import { schedulesView, scheduleView } from './views/schedules.js';
 import { serviceView } from './views/service.js';
 import { servicesView } from './views/services.js';
@@ -38,7 +39,7 @@ let hasNewPage = false;
 
 onRefresh(() => {
   const features = polled('features');
-  app.features = features.data ?? {};
+  app.features = { ...features.data, sandboxes: usesSandboxes() };
   const isReady = app.cluster.isLoaded && (features.data || features.error || app.cluster.problem);
   const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for the state of the cluster…') };
 
@@ -91,6 +92,7 @@ function view({ name, parts, query }) {
   if (name === 'schedules') return parts.length > 0 ? scheduleView(parts) : schedulesView(query);
   if (name === 'keys') return keysView();
   if (name === 'hosts') return hostsView();
+  if (name === 'sandboxes') return parts.length > 0 ? sandboxLogsView(parts) : sandboxesView(query);
   if (name === 'networks') return networksView();
   if (name === 'secrets') return secretsView();
   if (name === 'volumes') return volumesView();

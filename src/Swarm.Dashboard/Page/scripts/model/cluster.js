@@ -107,10 +107,10 @@ export class Cluster {
     return this.#versions.get(id) ?? 0;
   }
 
-  /** Gets the name of a task: web.3, or web.node-1 for a global service. */
+  /** Gets the name of a task: web.3, web.node-1 for a global service, or sandbox.ID for a standalone task. */
   nameOf(task) {
     const service = this.services.get(task.service)?.name;
-    if (!service) return task.id;
+    if (!service) return task.kind ? `${task.kind}.${task.id}` : task.id;
     return `${service}.${task.slot || (this.nodes.get(task.node)?.name ?? task.id)}`;
   }
 

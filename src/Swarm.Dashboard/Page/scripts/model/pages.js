@@ -21,12 +21,14 @@ export const workTabs = ({ queues, schedules, keys }, first) => [
 /** Gets the tabs that each window shows, and the others. */
 export function findTabs(cluster, features) {
   const objects = [['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes']];
+  const sandboxes = features.sandboxes && ['sandboxes', 'Sandboxes'];
   if (!isApplication(cluster, features)) {
-    return { main: ofContainers, others: [(features.queues || features.keys) && ['work', 'Work'], ...objects, ['changes', 'Changes']].filter(Boolean) };
+    return { main: ofContainers, others: [(features.queues || features.keys) && ['work', 'Work'], sandboxes, ...objects, ['changes', 'Changes']].filter(Boolean) };
   }
   const hasServices = cluster.services.size > 0;
   const all = [
-    ...workTabs(features, ''), hasServices && ofContainers[2], ...objects.filter(([name]) => features[name]), hasServices && ['changes', 'Changes'],
+    ...workTabs(features, ''), hasServices && ofContainers[2], sandboxes,
+    ...objects.filter(([name]) => features[name]), hasServices && ['changes', 'Changes'],
   ].filter(Boolean);
   const count = Math.min(maxMainTabs, all.filter(([, , picture]) => picture).length);
   return { main: all.slice(0, count), others: all.slice(count) };

@@ -12,7 +12,7 @@ const fields = {
   scale: { name: 'replicas', label: 'Number of tasks', type: 'number', read: (text) => /^\d+$/.test(text) ? Number(text) : null },
   image: { name: 'image', label: 'Image', type: 'text', read: (text) => text.trim() || null },
 };
-const dangerous = new Set(['drain', 'demote', 'cancel', 'delete', 'deleteJobs', 'deleteFailed', 'revoke']);
+const dangerous = new Set(['drain', 'demote', 'cancel', 'delete', 'deleteJobs', 'deleteFailed', 'revoke', 'removeSandbox', 'removePool']);
 
 let current = null;
 

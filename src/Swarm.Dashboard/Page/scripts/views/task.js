@@ -7,7 +7,7 @@ import { empty, facts, heading, lasting, panel, stateOf, subtabs } from '../part
 import { logPanel } from '../parts/log.js';
 import { slotStory } from '../parts/stories.js';
 import { shellPanel } from '../parts/terminal.js';
-import { to } from '../router.js';
+import { to, withQuery } from '../router.js';
 
 /** Draws the page of a task: why it is in its state, its logs, or a shell. The task can be an earlier task, which the live stream lacks. */
 export function taskView([id, tab = '']) {
@@ -24,7 +24,7 @@ export function taskView([id, tab = '']) {
         path: service ? { title: service.name, address: to('services', service.id) } : { title: 'Cluster', address: '#/' },
         title: name,
         words: task ? [stateOf(taskState(task)), task.since && [' ', h('span', { class: 'muted' }, lasting(task.since))]]
-          : 'This task has ended, and another task can have replaced it.',
+          : 'This task is no longer running.',
       }),
       subtabs('Parts of the task', ['tasks', id], tab, [['', 'Overview'], ['logs', 'Logs'], app.access.canChange && isRunning && ['shell', 'Shell']]),
       tab === 'logs' ? logPanel({ task: id }) : tab === 'shell' ? shell(id) : overview(id, task, service, known),
@@ -42,6 +42,7 @@ function overview(id, task, service, { data, error }) {
       : data ? h('ul', { class: 'story' }, slotStory(data)) : empty('Loading…')),
     panel('Task', facts([
       ['Service', service && h('a', { href: to('services', service.id) }, service.name)],
+      ['Kind', ['run', 'sandbox'].includes(task?.kind) ? h('a', { href: withQuery(to('sandboxes'), { filter: id }) }, task.kind) : task?.kind],
       ['Node', node && h('a', { href: to('nodes', node.id) }, node.name)],
       ['Runs', service && h('span', { class: 'mono' }, service.work)],
       ['Restarts', task?.restarts > 0 && `${task.restarts} in a row`],

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// Start with 'dotnet run --project samples/Playground', and open http://localhost:5000.
+// To use another image that has BusyBox's sh and httpd, append '--Playground:Image IMAGE'.
+using System.Security.Claims;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Jobs;
+using Swarm.Samples.Playground;
+
+const int WebPort = 8080;
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Configuration["AllowedHosts"] ??= "localhost;127.0.0.1";
+builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.MaxRequestBodySize = 32 * 1024);
+builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+
+// Containers have no network and no capabilities by default. Builders are immutable, so runs and sandboxes can share this one.
+SandboxBuilder container = Sandbox.Image(builder.Configuration["Playground:Image"] ?? "busybox").Limit(cpus: 0.5, memory: "64m");
+SandboxBuilder webServer = container
+    .Command("httpd", "-f", "-p", $"{WebPort}")
+    .Directory("/www")
+    .ReadyOnPort(WebPort)
+    .ExpireWhenIdle(TimeSpan.FromMinutes(10));
+
+builder.Services.AddSingleton(container).AddScoped<ScriptRunner>();
+builder.Services.AddAuthorization().AddAuthentication().AddCookie(options => options.Cookie.Name = "playground");
+builder
+    .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
+    .UseDockerExecutor()
+    .AddJobQueue<Script, ScriptRunner>(queue =>
+    {
+        queue.Concurrency = 4;
+        queue.Limits.PerPartition = 1; // One script per user at a time.
+        queue.Retry.MaxRetries = 2;
+    });
+
+WebApplication app = builder.Build();
+app.UseFileServer();
+
+// Anyone can become a guest. Add a real sign-in, quotas and a disk limit before you expose this to a network.
+app.MapPut("/guest", (ClaimsPrincipal user) =>
+{
+    string name = user.Identity?.Name ?? $"guest-{Guid.NewGuid():N}";
+    return Results.SignIn(new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.Name, name)], "Guest")));
+});
+
+RouteGroupBuilder api = app.MapGroup("/api").RequireAuthorization().DisableCookieRedirect();
+api.AddEndpointFilter(async (context, next) =>
+{
+    try
+    {
+        return await next(context);
+    }
+    catch (SwarmException e)
+    {
+        return Results.Text(e.Message, statusCode: StatusCodes.Status503ServiceUnavailable);
+    }
+});
+
+api.MapPost("/runs", async (Script script, HttpContext http, JobQueues queues, ScriptRunner runner, CancellationToken stop) =>
+{
+    string id = $"script-{Guid.NewGuid():N}";
+    await queues.EnqueueAndWaitAsync(script, new() { Id = id, Partition = UserOf(http) }, stop);
+
+    // The job has already run the script. Reusing its ID fetches the output, which may be too large for a job result.
+    return Describe(await runner.RunOnceAsync(id, script, stop));
+});
+
+api.MapPost("/sandbox", async (Script script, HttpContext http, SwarmClient swarm, CancellationToken stop) =>
+{
+    Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync(UserOf(http), webServer, stop);
+    var limits = new CommandOptions { Timeout = Script.Timeout, MaxOutputBytes = Script.MaxOutputBytes };
+    return Describe(await sandbox.ExecAsync(["sh", "-c", script.Code], limits, stop));
+});
+
+api.MapDelete("/sandbox", async (HttpContext http, SwarmClient swarm, CancellationToken stop) =>
+    await swarm.Sandboxes.RemoveAsync(UserOf(http), stop) ? "Your sandbox was deleted." : "You have no sandbox."
+);
+
+// A sandbox's pages are untrusted. This policy gives them an opaque origin, so their scripts can't call the API as the visitor.
+// That suits self-contained pages. Serve a full web application from a separate domain instead.
+app.MapSandboxProxy("/site", UserOf, WebPort)
+    .RequireAuthorization()
+    .DisableCookieRedirect()
+    .AddEndpointFilter((context, next) =>
+    {
+        context.HttpContext.Response.Headers.ContentSecurityPolicy = "sandbox allow-scripts";
+        return next(context);
+    });
+await app.RunAsync();
+
+static string UserOf(HttpContext http) => http.User.Identity!.Name!;
+
+static string Describe(RunResult result)
+{
+    bool isTruncated = result.StandardOutput.IsTruncated || result.StandardError.IsTruncated;
+    return $"{result}{(isTruncated ? " (output truncated)" : "")}\n\n{result.StandardOutput}{result.StandardError}";
+}

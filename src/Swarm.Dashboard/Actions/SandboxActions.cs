@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Dashboard.Contract;
+
+namespace Swarm.Dashboard.Actions;
+
+/// <summary>Plans the removal of runs, sandboxes and warm pools. Thread-safe.</summary>
+internal sealed class SandboxActions(SandboxOperations sandboxes)
+{
+    /// <summary>Plans an action without changing anything. Returns null for other kinds of action.</summary>
+    public async Task<WorkPlan?> PlanAsync(ActionRequest request, CancellationToken cancellationToken) =>
+        request.Kind switch
+        {
+            "removeSandbox" => Remove(await sandboxes.FindAsync(request.Id ?? "", cancellationToken) ?? throw Gone("run or sandbox")),
+            "removePool" => RemovePool(
+                (await sandboxes.ListPoolsAsync(cancellationToken)).FirstOrDefault(p => p.Name == request.Id) ?? throw Gone("pool")
+            ),
+            _ => null,
+        };
+
+    private static WorkPlan Remove(Sandbox sandbox)
+    {
+        SandboxInfo info = sandbox.Info;
+        string name = $"{(info.IsRun ? "run" : "sandbox")} {Quote(info.Id)}";
+        string effect = info.Exit is null ? "Kills it, and deletes its files and output." : "Deletes its files and output.";
+        string warning = info.IsRun
+            ? "This frees its ID, so a caller that retries will run the program again."
+            : "This frees its ID, so the application can create a new, empty sandbox in its place.";
+
+        // With the task ID as the version, a confirmation cannot remove a later sandbox that reuses the ID.
+        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], info.TaskId);
+        return new WorkPlan(preview, sandbox.RemoveAsync, $"Removed {name}.");
+    }
+
+    private WorkPlan RemovePool(SandboxPoolInfo pool)
+    {
+        var preview = new ActionPreview(
+            $"Remove pool {Quote(pool.Name)}?",
+            "Remove",
+            ["Removes its unclaimed instances. Claimed sandboxes keep running."],
+            ["New claims fail until the application creates the pool again."],
+            [],
+            string.Create(CultureInfo.InvariantCulture, $"{pool.Size} {pool.Image}")
+        );
+        return new WorkPlan(preview, cancel => sandboxes.RemovePoolAsync(pool.Name, cancel), $"Removed pool {Quote(pool.Name)}.");
+    }
+
+    // Invisible formatting characters, such as a right-to-left override, could disguise one user's ID as another's.
+    private static string Quote(string id) =>
+        "'" + string.Concat(id.Select(static c => char.GetUnicodeCategory(c) == UnicodeCategory.Format ? '\uFFFD' : c)) + "'";
+
+    private static SwarmException Gone(string kind) => new(SwarmErrorCode.NotFound, $"this {kind} no longer exists");
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json;
+using Google.Protobuf.WellKnownTypes;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Details;
+using Swarm.Dashboard.Rows;
+using Swarm.Dashboard.Tests.Support;
+using Swarm.Testing;
+
+namespace Swarm.Dashboard.Tests;
+
+/// <summary>Lists and removes runs, sandboxes and warm pools through the dashboard's API.</summary>
+public sealed class SandboxApiTests
+{
+    [Fact]
+    public async Task Reader_SeesSandboxesRunsAndPools()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client);
+        await cluster.Client.Sandboxes.SetPoolAsync("warm", Sandbox.Image("lab:1").Label("course", "101"), size: 1);
+        Sandbox lab = await cluster.Client.Sandboxes.ClaimAsync("warm", "alice");
+        await cluster.Client.RunAsync(Sandbox.Image("crash:1"), new RunOptions { Id = "report" });
+        await Eventually.TrueAsync("the exit is recorded", async () => (await ReadAsync(app, "failed")).Total == 1);
+
+        SandboxPage page = await ReadAsync(app, "RUNNING course=101");
+        SandboxRow row = Assert.Single(page.Rows);
+        Assert.Equal($"alice lab:1 warm {lab.TaskId} {lab.Info.NodeId}", $"{row.Id} {row.Image} {row.Pool} {row.Task} {row.Node}");
+        Assert.Equal(TimeSpan.FromHours(1), row.ExpiresAt - row.CreatedAt);
+        Assert.Equal("warm", Assert.Single(page.Pools).Id);
+
+        SandboxRow run = Assert.Single((await ReadAsync(app, "run")).Rows);
+        Assert.Contains("3", run.Reason, StringComparison.Ordinal);
+        Assert.Equal("stopped", (await app.GetAsync($"api/tasks/{run.Task}")).GetText("condition"));
+        foreach (string path in new[] { $"api/tasks/{lab.TaskId}", "api/overview", "api/objects", "api/changes" })
+        {
+            Assert.Equal(200, (await app.GetAsync(path)).Status);
+        }
+    }
+
+    [Fact]
+    public async Task Remove_NeedsPermission_AndSparesALaterSandboxWithTheSameId()
+    {
+        const string Id = "../a?b#\u202E";
+        await using TestCluster cluster = await StartAsync();
+        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client);
+        SandboxOperations sandboxes = cluster.Client.Sandboxes;
+        await sandboxes.GetOrCreateAsync(Id, Sandbox.Image("lab:1"));
+        ApiResult stale = await app.PostAsync("api/actions/preview", Request(null));
+        await sandboxes.RemoveAsync(Id);
+        await sandboxes.GetOrCreateAsync(Id, Sandbox.Image("lab:1"));
+        ApiResult current = await app.PostAsync("api/actions/preview", Request(null));
+
+        Assert.Equal("Remove sandbox '../a?b#\uFFFD'?", current.GetText("title"));
+        Assert.Equal(409, (await app.PostAsync("api/actions", Request(stale))).Status);
+        Assert.Equal(403, (await app.PostAsync("api/actions", Request(current), "bob")).Status);
+        Assert.Equal(200, (await app.PostAsync("api/actions", Request(current))).Status);
+        Assert.Equal(404, (await app.PostAsync("api/actions", Request(current))).Status);
+
+        static string Request(ApiResult? preview) =>
+            JsonSerializer.Serialize(
+                new ActionRequest("removeSandbox", Id) { Version = preview?.GetText("version") },
+                DashboardJson.Default.ActionRequest
+            );
+    }
+
+    [Fact]
+    public async Task List_OfTenThousand_IsPagedNewestFirst()
+    {
+        var reader = new SandboxReader(new ManySandboxes());
+
+        SandboxPage first = await reader.ReadAsync("", "", CancellationToken.None);
+        SandboxPage second = await reader.ReadAsync("", first.Next!, CancellationToken.None);
+        SandboxPage filtered = await reader.ReadAsync("user-000", "", CancellationToken.None);
+
+        Assert.Equal(10_000, second.Total);
+        Assert.Equal(
+            Enumerable.Range(9_900, 100).Reverse().Select(static i => $"user-{i}"),
+            first.Rows.Concat(second.Rows).Select(static row => row.Id)
+        );
+        Assert.Equal(10, filtered.Rows.Count);
+        Assert.Null(filtered.Next);
+    }
+
+    [Fact]
+    public async Task List_OnAManagerWithoutSandboxes_IsEmpty()
+    {
+        await using var manager = new FakeTasks();
+        await using DashboardApp app = await DashboardApp.StartAsync(manager.Client);
+
+        Assert.Empty((await ReadAsync(app, "")).Rows);
+    }
+
+    [Fact]
+    public void LiveStream_ShowsARun_UntilItFinishes()
+    {
+        var rows = new ClusterRows();
+
+        Assert.Equal("run", Assert.Single(Report(TaskState.Running).Tasks).Kind);
+        Assert.Single(Report(TaskState.Complete).Removed);
+
+        ClusterState Report(TaskState state)
+        {
+            ClusterTask task = Samples.Task(Samples.Service("run", 1), slot: 0, state: state, desired: TaskState.Complete);
+            task.ServiceId = "";
+            rows.Put(task);
+            return rows.Read(rows.TakeChanges(), null);
+        }
+    }
+
+    private static Task<TestCluster> StartAsync() =>
+        TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Workers = 0,
+                ConfigureNode = static node =>
+                    node.UseFakeImage("lab:1", static p => p.RunUntilKilledAsync()).UseFakeImage("crash:1", static _ => Task.FromResult(3)),
+            }
+        );
+
+    private static async Task<SandboxPage> ReadAsync(DashboardApp app, string filter)
+    {
+        ApiResult result = await app.GetAsync($"api/sandboxes?filter={Uri.EscapeDataString(filter)}", "bob");
+        return result.Json.Deserialize(DashboardJson.Default.SandboxPage)!;
+    }
+
+    private sealed class ManySandboxes : SandboxOperations
+    {
+        public override Task<IReadOnlyList<SandboxPoolInfo>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
+            Task.FromResult<IReadOnlyList<SandboxPoolInfo>>([]);
+
+        // Multiplying by a prime shuffles the numbers.
+        public override IAsyncEnumerable<Sandbox> ListAsync(
+            SandboxListOptions? options = null,
+            CancellationToken cancellationToken = default
+        ) => Enumerable.Range(0, 10_000).Select(static i => new ListedSandbox(i * 7919 % 10_000)).ToAsyncEnumerable();
+    }
+
+    private sealed class ListedSandbox(int number) : Sandbox
+    {
+        // Sandboxes with the same creation time straddle the page boundary.
+        public override SandboxInfo Info { get; } =
+            new()
+            {
+                Id = $"user-{number:D4}",
+                TaskId = $"t{number:D4}",
+                CreatedAt = new Timestamp { Seconds = number / 20 },
+            };
+    }
+}
