@@ -27,7 +27,7 @@ internal static class IsolationFlags
 
     private static readonly Option<string> DiskLimit = new("--sandbox-disk-limit")
     {
-        Description = "Disk limit for runs and sandboxes that set none, if the engine can enforce it (0 for no limit). Default: 10g",
+        Description = "Disk limit for runs and sandboxes that set none (0 for no limit). Default: 10g",
         HelpName = "size",
     };
 

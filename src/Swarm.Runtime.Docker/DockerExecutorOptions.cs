@@ -108,8 +108,8 @@ public sealed class DockerExecutorOptions
     public bool AllowPrivileged { get; set; }
 
     /// <summary>
-    /// The disk limit for runs and sandboxes that set none. It applies only if the engine can enforce it. Default: 10 GiB. Range: 1 MiB to
-    /// 1 PiB, or 0 for no limit.
+    /// The disk limit for runs and sandboxes that set none. If the engine has no quotas, the node samples their usage and evicts them.
+    /// Default: 10 GiB. Range: 1 MiB to 1 PiB, or 0 for no limit and no eviction.
     /// </summary>
     public long SandboxDiskLimitBytes { get; set; } = 10L << 30;
 

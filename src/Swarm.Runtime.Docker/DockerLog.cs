@@ -118,4 +118,7 @@ internal static partial class DockerLog
         Message = "Task {TaskId}: cannot remove its temporary volume {Volume}: {Error}"
     )]
     public static partial void VolumeNotRemoved(ILogger logger, string taskId, string volume, string error);
+
+    [LoggerMessage(EventId = 619, Level = LogLevel.Warning, Message = "Cannot enforce the disk limit of container {Container}: {Error}")]
+    public static partial void DiskNotLimited(ILogger logger, string container, string error);
 }

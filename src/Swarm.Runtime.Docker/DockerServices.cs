@@ -58,6 +58,9 @@ internal sealed record DockerServices(
     /// <summary>Knows whether the disk of the engine is full.</summary>
     public EngineDisk Disk { get; } = new();
 
+    /// <summary>Evicts runs and sandboxes that write too much.</summary>
+    public DiskEviction Eviction { get; } = new();
+
     /// <summary>Decides whether a task that has ended soon keeps its unnamed volumes.</summary>
     public EarlyEnds EarlyEnds { get; } = new();
 

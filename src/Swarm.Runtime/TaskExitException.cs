@@ -33,4 +33,7 @@ public sealed class TaskExitException : Exception
 
     /// <summary>Gets whether the work was killed for exceeding its memory limit. Default: false.</summary>
     public bool IsOutOfMemory { get; init; }
+
+    /// <summary>Gets whether the executor killed the work to protect its node, which runs report as canceled. Default: false.</summary>
+    public bool IsEvicted { get; init; }
 }

@@ -5,6 +5,8 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Internal;
 using Swarm.Tests.Engines;
 using ExecStart = Swarm.Api.Ext.ExecStart;
 
@@ -80,6 +82,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         Assert.Equal([0L, 3L, 3L], lengths);
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/etc", 1)));
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/dev/shm/hidden", 1)));
+        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, new TaskFile("/tmp/short") { Length = 1 }));
     }
 
     [Fact]
@@ -132,6 +135,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
 
     [Theory]
     [InlineData(false, "rm /bin/sh; echo ready; sleep 999 & wait")]
+    [InlineData(false, "exec env -i /bin/sh -c 'echo ready; sleep 999 & wait'")]
     [InlineData(true, "exec env -i /bin/sh -c 'echo ready; sleep 999 & wait'")]
     public async Task Kill_WithoutShellOrMarker_KillsTheCommand(bool isRoot, string script)
     {
@@ -147,6 +151,86 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         await command.KillAsync(Cancel);
 
         Assert.Equal(137, await command.WaitAsync(Cancel));
+    }
+
+    [Theory]
+    [InlineData(10, null)]
+    [InlineData(8 << 20, ExecConnection.InputLost)]
+    public async Task Restart_UnreadInput_IsDeliveredOrReportedAsLost(int length, string? error)
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        string Script(string gate) => $"until [ -e {gate} ]; do sleep 0.05; done; [ $(wc -c) = {length} ]";
+        ClusterTask run = Run(Script("/main"));
+        InputProgress saved = InputProgress.Unsent;
+        ITaskController first = Open();
+        await StartRunAsync(first, new byte[length]);
+        var start = new ExecStart { Command = { "sh", "-c", Script("/command") } };
+        ITaskCommand command = await ((ITaskCommandSource)first).StartCommandAsync(start, new byte[length], MaxOutput, Cancel);
+
+        await command.DisposeAsync();
+        await first.DisposeAsync();
+        await using ITaskController second = Open();
+
+        await using ITaskCommand found = (await ((ITaskCommandSource)second).FindCommandAsync(command.Id, Cancel))!;
+        await WriteAsync(second, NewFile("/command", 0));
+        Assert.Equal(error, (await Record.ExceptionAsync(async () => Assert.Equal(0, await found.WaitAsync(Cancel))))?.Message);
+        await WriteAsync(second, NewFile("/main", 0));
+        Assert.Equal(error, (await Record.ExceptionAsync(() => second.WaitAsync(Cancel)))?.Message);
+
+        ITaskController Open()
+        {
+            ITaskController controller = on.Controller(run);
+            ((ITrackedInput)controller).TrackInput(saved, SaveAsync);
+            return controller;
+        }
+
+        Task<bool> SaveAsync(InputProgress progress)
+        {
+            saved = progress;
+            return Task.FromResult(true);
+        }
+    }
+
+    [Fact]
+    public async Task Restart_AfterAttaching_DeliversTheExactInput()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask run = Run("cat");
+        byte[] input = "exact\n"u8.ToArray();
+        ITaskController first = on.Controller(run);
+        ((ITrackedInput)first).TrackInput(InputProgress.Unsent, static _ => Task.FromResult(false));
+        await Assert.ThrowsAsync<OperationCanceledException>(() => StartRunAsync(first, input));
+        await first.DisposeAsync();
+
+        await using ITaskController second = on.Controller(run);
+        IAsyncEnumerable<ExecChunk> output = await ((ITaskAttachSource)second).AttachAsync(input, MaxOutput, Cancel);
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => second.StartAsync(Cancel));
+
+        Assert.Equal(TaskControllerErrorKind.AlreadyStarted, error.Kind);
+        Assert.Equal("exact\n", await TextAsync(output));
+    }
+
+    [Fact]
+    public async Task Wait_OverTheDiskLimit_EvictsOnlyTheWriter()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        var options = new DockerExecutorOptions { Endpoint = shared.Engine.Endpoint, SandboxDiskLimitBytes = 8 << 20 };
+        await using var executor = new DockerExecutor(options);
+        ClusterTask large = Sandbox("head -c 10000000 /dev/zero >/large; sleep 999");
+        ClusterTask small = Sandbox("sleep 999");
+        small.Id = "task2";
+        await on.RunAsync(large);
+        await on.RunAsync(small);
+        await using ITaskController innocent = executor.CreateController(small, NoTaskDependencies.Instance);
+        await using ITaskController writer = executor.CreateController(large, NoTaskDependencies.Instance);
+        Task running = innocent.WaitAsync(Cancel);
+
+        TaskExitException exit = await Assert.ThrowsAsync<TaskExitException>(() => writer.WaitAsync(Cancel));
+        await writer.RemoveAsync(Cancel);
+
+        Assert.True(exit.IsEvicted);
+        Assert.Contains("8 MiB", exit.Message, StringComparison.Ordinal);
+        Assert.False(running.IsCompleted);
     }
 
     private DockerExecutor NewExecutor(bool isRoot) =>

@@ -26,6 +26,33 @@ public sealed class PlacementQueueTests
         Assert.Equal(1, Assert.Single(_queue.Nodes.Nodes).FreeNanoCpus);
     }
 
+    [Theory]
+    [InlineData(TaskState.Rejected, "python", "t -> b")]
+    [InlineData(TaskState.Rejected, "node", "t -> a")]
+    [InlineData(TaskState.Failed, "python", "t -> a")]
+    public void Run_StandaloneTask_AvoidsOnlyNodesThatRejectedItsImage(TaskState state, string image, string expected)
+    {
+        _queue.NodeChanged(Make.Node("a"));
+        _queue.NodeChanged(Make.Node("b"));
+        Change(Make.On("b", "busy"));
+        for (int i = 0; i < 5; i++)
+        {
+            Change(Make.On("a", $"old{i}", "", with: Standalone(image)));
+            Change(Make.On("a", $"old{i}", "", state, with: Standalone(image)));
+        }
+
+        Change(Make.Pending("t", "", with: Standalone("python")));
+
+        Assert.Equal([expected], Run());
+
+        static Action<ClusterTask> Standalone(string name) =>
+            task =>
+            {
+                task.ServiceAnnotations = new Annotations();
+                task.Spec.Container = new ContainerSpec { Image = name };
+            };
+    }
+
     [Fact]
     public void Run_LargeGroup_GetsTheSameNodesAsInOneStep()
     {

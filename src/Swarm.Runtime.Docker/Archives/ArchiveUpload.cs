@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Buffers.Binary;
+using System.Formats.Tar;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -11,14 +11,11 @@ namespace Swarm.Runtime.Docker.Archives;
 
 /// <summary>Streams one tar archive into a container. Disposing it before it is complete aborts the request.</summary>
 /// <remarks>
-/// <see cref="HttpClient"/> reports a broken pipe instead of the engine's error when a disk fills up in the middle of a request, and
-/// TarWriter needs seekable content. That is why both formats are written by hand.
+/// <see cref="HttpClient"/> reports a broken pipe instead of the engine's error when a disk fills up in the middle of a request, so this
+/// stream frames the request body itself.
 /// </remarks>
-internal sealed class ArchiveUpload : IDisposable
+internal sealed class ArchiveUpload : Stream
 {
-    private const int BlockBytes = 512;
-    private const int NameBytes = 100;
-    private const int ChunkBytes = 32 * 1024;
     private const int PermissionsAndSticky = 0b1_111_111_111;
 
     private readonly Stream _connection;
@@ -26,7 +23,9 @@ internal sealed class ArchiveUpload : IDisposable
     private readonly CancellationTokenRegistration _abort;
     private readonly Task<string> _response;
     private readonly DateTimeOffset _now;
-    private readonly byte[] _buffer = new byte[ChunkBytes];
+#pragma warning disable CA2213 // Disposing the writer would mark an aborted archive as complete.
+    private readonly TarWriter _entries;
+#pragma warning restore CA2213
 
     private ArchiveUpload(Stream connection, string root, ArchiveTransfer transfer, DateTimeOffset now)
     {
@@ -34,12 +33,27 @@ internal sealed class ArchiveUpload : IDisposable
         _transfer = transfer;
         _now = now;
         Root = root;
+        _entries = new TarWriter(this, leaveOpen: true);
         _abort = transfer.Token.Register(connection.Dispose);
         _response = ReadResponseAsync();
     }
 
     /// <summary>Gets the existing directory that all files must be in.</summary>
     public string Root { get; }
+
+    public override bool CanRead => false;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => true;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
 
     public static async Task<ArchiveUpload> OpenAsync(DockerServices services, string containerId, string root, ArchiveTransfer transfer)
     {
@@ -57,7 +71,7 @@ internal sealed class ArchiveUpload : IDisposable
         }
         catch (Exception e)
         {
-            upload?.Dispose();
+            upload?.Close();
             throw transfer.Translate(e);
         }
     }
@@ -66,73 +80,65 @@ internal sealed class ArchiveUpload : IDisposable
     public async Task AddAsync(string path, TaskFile file, (uint User, uint Group) owner)
     {
         // The prefix keeps the engine from mistaking a name such as "BZh" for the signature of a compressed archive.
-        byte[] name = Encoding.UTF8.GetBytes("./" + path[Root.Length..].TrimStart('/'));
-        if (name.Length > NameBytes)
-        {
-            byte[] longName = [.. CreateHeader("././@LongLink"u8, 'L', name.Length, file, owner), .. name, .. Pad(name.Length)];
-            await SendChunkAsync(longName);
-        }
-
+        string name = "./" + path[Root.Length..].TrimStart('/');
         bool isDirectory = file.Kind == TaskFileKind.Directory;
-        long length = isDirectory ? 0 : file.Length;
-        await SendChunkAsync(CreateHeader(name, isDirectory ? '5' : '0', length, file, owner));
-        long left = length;
-        while (left > 0)
+        var entry = new GnuTarEntry(isDirectory ? TarEntryType.Directory : TarEntryType.RegularFile, name)
         {
-            int count = await file.Content.ReadAsync(_buffer.AsMemory(0, (int)Math.Min(left, ChunkBytes)), _transfer.Token);
-            if (count == 0)
-            {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the content of '{path}' is shorter than {length} bytes");
-            }
-
-            await SendChunkAsync(_buffer.AsMemory(0, count));
-            left -= count;
+            Mode = file.Mode & (UnixFileMode)PermissionsAndSticky,
+            Uid = unchecked((int)owner.User),
+            Gid = unchecked((int)owner.Group),
+            ModificationTime = DateTimeOffset.FromUnixTimeSeconds(Math.Max(0, (file.ModifiedAt ?? _now).ToUnixTimeSeconds())),
+        };
+        if (!isDirectory)
+        {
+            entry.DataStream = new SizedStream(file.Content, file.Length);
         }
 
-        if (length % BlockBytes != 0)
+        try
         {
-            await SendChunkAsync(Pad(length));
+            await _entries.WriteEntryAsync(entry, _transfer.Token);
+        }
+        catch (OperationCanceledException e) when (_transfer.Token.IsCancellationRequested)
+        {
+            throw _transfer.Translate(e);
+        }
+        catch (EndOfStreamException e)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the content of '{path}' is shorter than {file.Length} bytes", e);
         }
     }
 
     public async Task CompleteAsync()
     {
-        await SendChunkAsync(new byte[2 * BlockBytes]);
+        await _entries.DisposeAsync();
         await SendChunkAsync(ReadOnlyMemory<byte>.Empty);
         _transfer.StopStallTimer();
         await CheckResponseAsync();
     }
 
-    public void Dispose()
+    // An empty chunk would end the request.
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        buffer.IsEmpty ? ValueTask.CompletedTask : new ValueTask(SendChunkAsync(buffer));
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    public override void Flush() { }
+
+    protected override void Dispose(bool disposing)
     {
-        _abort.Dispose();
-        _connection.Dispose();
-    }
-
-    private static byte[] Pad(long length) => new byte[(BlockBytes - (length % BlockBytes)) % BlockBytes];
-
-    // A GNU tar header, whose base-256 numbers have room for any size and ID.
-    private byte[] CreateHeader(ReadOnlySpan<byte> name, char type, long length, TaskFile file, (uint User, uint Group) owner)
-    {
-        byte[] header = new byte[BlockBytes];
-        name[..Math.Min(name.Length, NameBytes)].CopyTo(header);
-        Put(100, 8, (int)file.Mode & PermissionsAndSticky);
-        Put(108, 8, owner.User);
-        Put(116, 8, owner.Group);
-        Put(124, 12, length);
-        Put(136, 12, Math.Max(0, (file.ModifiedAt ?? _now).ToUnixTimeSeconds()));
-        header[156] = (byte)type;
-        "ustar  "u8.CopyTo(header.AsSpan(257));
-        header.AsSpan(148, 8).Fill((byte)' ');
-        string checksum = Convert.ToString(header.Sum(static b => (int)b), 8).PadLeft(6, '0') + '\0';
-        Encoding.ASCII.GetBytes(checksum).CopyTo(header, 148);
-        return header;
-
-        void Put(int offset, int width, long value)
+        if (disposing)
         {
-            BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(offset + width - sizeof(long)), value);
-            header[offset] |= 0x80;
+            _abort.Dispose();
+            _connection.Dispose();
         }
+
+        base.Dispose(disposing);
     }
 
     private Task SendChunkAsync(ReadOnlyMemory<byte> data) =>

@@ -192,7 +192,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
         if (_upload is not null)
         {
             await _upload.CompleteAsync();
-            _upload.Dispose();
+            await _upload.DisposeAsync();
             _upload = null;
         }
     }

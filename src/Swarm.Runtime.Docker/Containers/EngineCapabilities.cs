@@ -16,6 +16,8 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
 
     private volatile Snapshot? _current;
 
+    public bool EnforcesDiskLimits => _current?.HasQuotas == true;
+
     /// <summary>Reads the engine's information, and returns the capabilities to advertise.</summary>
     public async Task<IReadOnlyList<string>> UpdateAsync(SystemInfoResponse info, CancellationToken stop)
     {

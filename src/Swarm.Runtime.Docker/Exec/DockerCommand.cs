@@ -8,10 +8,21 @@ using Swarm.Runtime.Docker.Archives;
 namespace Swarm.Runtime.Docker.Exec;
 
 /// <summary>An exec that outlives its connection. The engine cannot reattach, so after a restart only its exit code is available.</summary>
-internal sealed class DockerCommand(ExecProcess process, ArchiveTransfers transfers, ExecConnection? connection, long maxOutputBytes)
-    : ITaskCommand
+internal sealed class DockerCommand(
+    ExecProcess process,
+    ArchiveTransfers transfers,
+    ExecConnection? connection,
+    long maxOutputBytes,
+    bool hasFragileInput
+) : ITaskCommand
 {
-    public string Id => process.Handle;
+    /// <summary>
+    /// Prefixes the ID if the input depends on the connection. After a disconnect, the engine drops even input that it has accepted, and
+    /// may never send end-of-file. Only what fits in the program's pipe is safe.
+    /// </summary>
+    public const char FragileInputMark = '!';
+
+    public string Id => hasFragileInput ? FragileInputMark + process.Handle : process.Handle;
 
     public static async Task<ITaskCommand> StartAsync(
         ExecTarget target,
@@ -33,8 +44,8 @@ internal sealed class DockerCommand(ExecProcess process, ArchiveTransfers transf
                 throw new TaskControllerException($"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}");
             }
 
-            _ = streams.SendInputAsync(input);
-            return new DockerCommand(created, transfers, streams, maxOutputBytes);
+            bool isBuffered = await ExecConnection.IsBufferedAsync(streams.SendInputAsync(input), input.Length, target.Services.Time);
+            return new DockerCommand(created, transfers, streams, maxOutputBytes, !isBuffered);
         }
         catch
         {
@@ -63,7 +74,16 @@ internal sealed class DockerCommand(ExecProcess process, ArchiveTransfers transf
         _ = await process.WaitAsync(cancellationToken);
     }
 
-    public Task<int> WaitAsync(CancellationToken cancellationToken = default) => process.WaitAsync(cancellationToken);
+    public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
+    {
+        if (connection is null && hasFragileInput)
+        {
+            await KillAsync(cancellationToken);
+            throw new TaskExitException(ExecConnection.InputLost);
+        }
+
+        return await process.WaitAsync(cancellationToken);
+    }
 
     public Task KillAsync(CancellationToken cancellationToken = default) => transfers.PreemptAsync(process.KillAsync(cancellationToken));
 

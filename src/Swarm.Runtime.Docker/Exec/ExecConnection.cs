@@ -25,6 +25,9 @@ internal sealed class ExecConnection(
 ) : IDisposable
 {
     public const int ChunkBytes = 32 * 1024;
+    public const string InputLost = "the node or its Docker Engine restarted, so the program may not have received all of its input";
+
+    private const int PipeBytes = 64 * 1024;
 
     private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
     private readonly byte[] _buffer = new byte[ChunkBytes];
@@ -54,8 +57,21 @@ internal sealed class ExecConnection(
     }
 
     /// <summary>Attaches to a container's main program, which has no terminal.</summary>
-    public static Task<ExecConnection> AttachAsync(EngineAccess access, string containerId, CancellationToken cancellationToken) =>
-        UpgradeAsync(access, $"containers/{containerId}/attach", "stream=1&stdin=1&stdout=1&stderr=1", "", false, cancellationToken);
+    public static Task<ExecConnection> AttachAsync(EngineAccess access, string containerId, string streams, CancellationToken stop) =>
+        UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", false, stop);
+
+    /// <summary>Waits for a write that fits in the program's pipe, and returns whether it succeeded. False for larger writes.</summary>
+    public static async Task<bool> IsBufferedAsync(Task<bool> sending, int length, TimeProvider time)
+    {
+        try
+        {
+            return length == 0 || (length <= PipeBytes && await sending.WaitAsync(TimeSpan.FromSeconds(1), time));
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
 
     public static async Task<ExecChunk?> ReadChunkAsync(MultiplexedStream output, byte[] buffer, CancellationToken cancellationToken)
     {
@@ -147,16 +163,19 @@ internal sealed class ExecConnection(
     }
 
     /// <summary>Writes the whole input. If the program does not read it, this completes only when the connection closes.</summary>
-    public async Task SendInputAsync(ReadOnlyMemory<byte> input)
+    /// <returns>False if the connection closed first.</returns>
+    public async Task<bool> SendInputAsync(ReadOnlyMemory<byte> input)
     {
         try
         {
             await WriteAsync(input, CancellationToken.None);
             await CloseInputAsync();
+            return true;
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
             // The program has exited, or the engine is gone, which the reader of the output finds out.
+            return false;
         }
     }
 

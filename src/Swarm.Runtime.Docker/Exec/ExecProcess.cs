@@ -28,6 +28,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
 
     // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker.
     private static readonly string SignalScript = """
+        for group in $3; do kill -"$2" "-$group"; done 2>/dev/null
         for process in /proc/[0-9]*; do
             while IFS= read -r line || [ -n "$line" ]; do
                 case $line in *"$1"*) kill -"$2" "-${process#/proc/}" || kill -"$2" "${process#/proc/}"; break ;; esac
@@ -178,19 +179,28 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
 
     private async Task SignalAsync(string signal, CancellationToken stop)
     {
-        if (!await TrySignalAsync(["/bin/sh"], signal, stop))
+        // On the engine's machine, the program can be found even if it has cleared its environment.
+        string groups = "";
+        bool isVisible = ContainerRuntime.Of(target.Container.HostConfig, Services.Info).UsesHostKernel;
+        if (isVisible && await InspectAsync(stop) is { Running: true } state && OperatingSystem.IsLinux())
+        {
+            groups = string.Join(' ', HostKernel.FindGroups(target.Container.ID, state.Pid));
+        }
+
+        if (!await TrySignalAsync(["/bin/sh"], signal, groups, stop))
         {
             await target.Tools.InstallAsync(target.Container, stop);
-            _ = await TrySignalAsync([BusyBox.Program, "sh"], signal, stop);
+            _ = await TrySignalAsync([BusyBox.Program, "sh"], signal, groups, stop);
         }
     }
 
     // Runs as the same user as the program, because other users may not read its environment.
-    private Task<bool> TrySignalAsync(string[] shell, string signal, CancellationToken stop) =>
+    private Task<bool> TrySignalAsync(string[] shell, string signal, string groups, CancellationToken stop) =>
         Services.Access.CallAsync<bool>(
             async (_, token) =>
             {
-                var start = new ExecStart { Command = { shell, "-c", SignalScript, "swarm-kill", marker, signal }, User = user, Dir = "/" };
+                string[] command = [.. shell, "-c", SignalScript, "swarm-kill", marker, signal, groups];
+                var start = new ExecStart { Command = { command }, User = user, Dir = "/" };
                 ExecProcess script = await CreateAsync(target, start, token);
                 using ExecConnection connection = await ExecConnection.OpenAsync(Services.Access, script.ExecId, null, token);
 

@@ -8,7 +8,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>Shortcuts for a root process that shares its kernel with a container. Each verifies that it has found the right one.</summary>
+/// <summary>Shortcuts for a process that shares its kernel with a container. Each verifies that it has found the right one.</summary>
 [SupportedOSPlatform("linux")]
 internal static class HostKernel
 {
@@ -43,16 +43,10 @@ internal static class HostKernel
         }
 
         bool killed = false;
-        foreach (string process in Directory.GetDirectories("/proc").Where(static path => char.IsAsciiDigit(path[^1])))
+        foreach ((string process, string[] status) in ListProcesses(containerId))
         {
             try
             {
-                if (!File.ReadAllText($"{process}/cgroup").Contains(containerId, StringComparison.Ordinal))
-                {
-                    continue;
-                }
-
-                string[] status = File.ReadAllLines($"{process}/status");
                 bool belongs =
                     (ReadIds(status, "NSsid:") is [.., int session, > 0] && session == enginePid)
                     || File.ReadAllText($"{process}/environ").Contains(marker, StringComparison.Ordinal);
@@ -67,6 +61,35 @@ internal static class HostKernel
         }
 
         return killed;
+    }
+
+    /// <summary>Gets the container's own IDs for the process groups in an exec's session. This needs no privileges.</summary>
+    public static IEnumerable<int> FindGroups(string containerId, long enginePid) =>
+        ListProcesses(containerId)
+            .Where(process => ReadIds(process.Status, "NSsid:") is [.., int session, > 0] && session == enginePid)
+            .Select(static process => ReadIds(process.Status, "NSpgid:").LastOrDefault())
+            .Where(static id => id > 1)
+            .Distinct();
+
+    private static List<(string Path, string[] Status)> ListProcesses(string containerId)
+    {
+        List<(string Path, string[] Status)> found = [];
+        foreach (string process in Directory.GetDirectories("/proc").Where(static path => char.IsAsciiDigit(path[^1])))
+        {
+            try
+            {
+                if (File.ReadAllText($"{process}/cgroup").Contains(containerId, StringComparison.Ordinal))
+                {
+                    found.Add((process, File.ReadAllLines($"{process}/status")));
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The process has exited, or is hidden.
+            }
+        }
+
+        return found;
     }
 
     // Gets an ID in each pid namespace, from ours to the container's. The engine's is the second to last.

@@ -4,6 +4,7 @@ using System.Formats.Tar;
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json.Nodes;
+using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Images;
 
@@ -140,7 +141,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
 
     private Task WriteFileAsync(string name, Stream data, CancellationToken cancellationToken) =>
         _writer.WriteEntryAsync(
-            new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = data.CanSeek ? data : new SizedStream(data) },
+            new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = data.CanSeek ? data : new SizedStream(data, data.Length) },
             cancellationToken
         );
 
@@ -162,48 +163,4 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
 
     /// <summary>A layer of an image: its file, the position of this file in the manifest, and the digest of its content without compression.</summary>
     private readonly record struct Layer(JsonArray Files, int Position, string File, string Digest);
-
-    /// <summary>A file whose size is known, although it can be read only once. A header with the size must precede each file.</summary>
-    private sealed class SizedStream(Stream data) : Stream
-    {
-        private const string OnlyForward = "This stream can only be read, from its start to its end.";
-
-        private long _position;
-
-        public override bool CanRead => true;
-
-        public override bool CanSeek => true;
-
-        public override bool CanWrite => false;
-
-        public override long Length => data.Length;
-
-        public override long Position
-        {
-            get => _position;
-            set => throw new NotSupportedException(OnlyForward);
-        }
-
-        public override void Flush() { }
-
-        public override int Read(byte[] buffer, int offset, int count)
-        {
-            int read = data.Read(buffer, offset, count);
-            _position += read;
-            return read;
-        }
-
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            int read = await data.ReadAsync(buffer, cancellationToken);
-            _position += read;
-            return read;
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException(OnlyForward);
-
-        public override void SetLength(long value) => throw new NotSupportedException(OnlyForward);
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException(OnlyForward);
-    }
 }

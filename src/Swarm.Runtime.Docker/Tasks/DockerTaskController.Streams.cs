@@ -8,6 +8,7 @@ using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Archives;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Internal;
 using ExecStart = Swarm.Api.Ext.ExecStart;
 
 namespace Swarm.Runtime.Docker;
@@ -16,10 +17,13 @@ namespace Swarm.Runtime.Docker;
 internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCommandSource, ITaskFileSource, ITaskConnectionSource
 {
     private volatile RunAttachment? _attachment;
+    private volatile RunInput _input = new(InputProgress.Unsent, static _ => Task.FromResult(true));
 
     public TimeSpan? RunTime => _container is { HasExited: true, LastState: { } state } ? ContainerExitStatus.GetRunTime(state) : null;
 
     private bool IsStandalone => TaskSettings.IsStandalone(_task);
+
+    public void TrackInput(InputProgress saved, Func<InputProgress, Task<bool>> save) => _input = new RunInput(saved, save);
 
     public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
         ReadOnlyMemory<byte> input,
@@ -33,7 +37,7 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
             throw Fatal("does not capture its output");
         }
 
-        var attachment = new RunAttachment(services, _container, input, maxOutputBytes);
+        var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes);
         if (_justCreated is null)
         {
             await _container.WaitFoundAsync(cancellationToken);
@@ -42,15 +46,9 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
             {
                 attachment.Settle();
             }
-
-            // An interrupted start can leave standard input closed. Failing to start is better than running without the input.
-            _mayHaveClosedInput |= _attachment is { HasConnected: true };
-            if (_mayHaveClosedInput && !input.IsEmpty)
-            {
-                attachment.Detach();
-            }
         }
 
+        _input.Data = input;
         _attachment = attachment;
         _ = cancellationToken.Register(attachment.Detach);
         return attachment.ReadAsync(_closed.Token, cancellationToken);
@@ -80,9 +78,9 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         CheckOpen();
         return
             await _container.FindAsync(cancellationToken) is { } state
-            && ExecProcess.Parse(new ExecTarget(services, state, _tools), id) is { } process
+            && ExecProcess.Parse(new ExecTarget(services, state, _tools), id.TrimStart(DockerCommand.FragileInputMark)) is { } process
             && (await process.InspectAsync(cancellationToken))?.ContainerID == state.ID
-            ? new DockerCommand(process, _transfers, connection: null, maxOutputBytes: 0)
+            ? new DockerCommand(process, _transfers, connection: null, maxOutputBytes: 0, id.StartsWith(DockerCommand.FragileInputMark))
             : null;
     }
 

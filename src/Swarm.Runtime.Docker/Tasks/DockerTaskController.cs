@@ -25,6 +25,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ITaskExecSource,
         ITaskUsageSource,
         ITaskProgressSource,
+        ITrackedInput,
         IContainerStatusSource,
         IMountedVolumesSource,
         IPortStatusSource
@@ -44,7 +45,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private bool _hasEndedEarly;
     private bool _hasStartedContainer;
     private volatile ImageReference? _image;
-    private bool _mayHaveClosedInput = task.Status?.State == Api.TaskState.Starting;
+    private volatile string? _evictionReason;
 
     // Set between creating a run's container and trying to start it, when there is no need to ask the engine for its state.
     private volatile HostConfig? _justCreated;
@@ -142,6 +143,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 }
 
                 _attachment?.Settle();
+                await _input.BeginAsync(services, _container, stop);
                 if (_attachment is null || _task.Spec.Container.Healthcheck is not { Test: [Core.ContainerBuilder.NoTest] })
                 {
                     await WaitHealthyAsync(stop);
@@ -160,6 +162,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             async stop =>
             {
                 await _container.WaitFoundAsync(stop);
+                if (_input.IsLost)
+                {
+                    await _transfers.PreemptAsync(_container.KillAsync(stop));
+                }
+
+                using IDisposable? diskWatch = IsStandalone ? services.Eviction.Watch(services, _container.Id!, EvictAsync) : null;
                 Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
                     c =>
                         c is null
@@ -170,6 +178,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     stop
                 );
                 ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
+                if (_evictionReason is { } reason)
+                {
+                    throw new TaskExitException(reason) { IsEvicted = true };
+                }
+
                 if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
                     throw Fatal("was never started");
@@ -190,6 +203,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 {
                     // The exit code is the result of the reboot, not of the program.
                     throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
+                }
+
+                _input.Close();
+                if (_input.IsLost)
+                {
+                    throw new TaskExitException(ExecConnection.InputLost);
                 }
 
                 bool outOfMemory = end is not null
@@ -275,6 +294,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             _isClosed = true;
             await _closed.CancelAsync();
             _attachment?.Detach();
+            _input.Close();
             services.OnControllerClosed(_task.Id);
         }
     }
@@ -293,6 +313,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             },
             cancellationToken
         );
+
+    // Only removing the container releases its space.
+    private Task EvictAsync(string reason)
+    {
+        _evictionReason = reason;
+        return _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData: false, _closed.Token));
+    }
 
     private void NoteEnd(ContainerInspectResponse? end) =>
         _hasEndedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < MinRunWithData;

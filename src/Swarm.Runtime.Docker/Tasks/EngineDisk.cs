@@ -26,7 +26,7 @@ internal sealed class EngineDisk
 
     public async Task<bool> IsFullAsync(SystemInfoResponse info, string nodeId, DockerServices services, CancellationToken stop)
     {
-        if (services.Access.Endpoint.Scheme == "unix" && IsNearlyFull(info.DockerRootDir))
+        if (GetSpace(services.Access, info.DockerRootDir) is { } space && space.Free < Math.Min(MinFreeBytes, space.Total / 20))
         {
             return true;
         }
@@ -37,18 +37,20 @@ internal sealed class EngineDisk
     }
 
     // The folder is missing if the node runs in a container, or the engine in a virtual machine.
-    private static bool IsNearlyFull(string? folder)
+    public static (long Free, long Total)? GetSpace(EngineAccess access, string? folder)
     {
         try
         {
             return OperatingSystem.IsLinux()
+                && access.Endpoint.Scheme == "unix"
                 && Directory.Exists(folder)
                 && new DriveInfo(folder) is { TotalSize: > 0 } disk
-                && disk.TotalFreeSpace < Math.Min(MinFreeBytes, disk.TotalSize / 20);
+                ? (disk.TotalFreeSpace, disk.TotalSize)
+                : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false;
+            return null;
         }
     }
 

@@ -11,16 +11,13 @@ using Swarm.Runtime.Docker.Logs;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>The standard streams of a run. Output comes from an attach connection, or from the engine's log if there is none.</summary>
-internal sealed class RunAttachment(DockerServices services, TaskContainer container, ReadOnlyMemory<byte> input, long maxOutputBytes)
+/// <summary>A run's output, which comes from an attach connection, or from the engine's log if there is none.</summary>
+internal sealed class RunAttachment(DockerServices services, TaskContainer container, bool hasInput, long maxOutputBytes)
 {
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly OutputThrottle _throttle = new(maxOutputBytes, isLogged: true, services.Time);
-    private ReadOnlyMemory<byte> _input = input;
     private volatile ExecConnection? _connection;
     private volatile bool _isDetached;
-
-    public bool HasConnected => _connection is not null;
 
     public static void Configure(CreateContainerParameters create, long maxOutput)
     {
@@ -41,26 +38,24 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         };
     }
 
-    /// <summary>
-    /// Connects right before the start. The engine closes standard input for good when this connection closes, so there is no second try.
-    /// </summary>
+    /// <summary>Connects right before the start. Also closes standard input, unless <see cref="RunInput"/> has some to send.</summary>
     public async Task ConnectAsync()
     {
         if (_connection is null && !_isDetached)
         {
+            string streams = hasInput ? "stdout=1&stderr=1" : "stdin=1&stdout=1&stderr=1";
             ExecConnection connection = await services.Access.CallAsync<ExecConnection>(
-                (_, token) => ExecConnection.AttachAsync(services.Access, container.Id!, token),
+                (_, token) => ExecConnection.AttachAsync(services.Access, container.Id!, streams, token),
                 CancellationToken.None
             );
             _connection = connection;
-            _ = connection.SendInputAsync(_input);
-            _input = default;
+            await (hasInput ? Task.CompletedTask : connection.CloseInputAsync());
         }
 
         if (_isDetached)
         {
             Detach();
-            throw new TaskControllerException("the connection to the container's standard input may have been lost before the start");
+            throw new TaskControllerException("the connection to the container was lost before the start");
         }
     }
 

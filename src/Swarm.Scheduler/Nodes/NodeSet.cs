@@ -277,7 +277,8 @@ public sealed class NodeSet
             !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
             || task.Status.HasEndedWithHost()
-            || TaskDemands.VersionOf(task) is not { } version
+            || (TaskSettings.IsStandalone(task) && TaskExits.Of(task.Status).Outcome != Api.Ext.TaskExit.Types.Outcome.FailedToStart)
+            || TaskDemands.FailureKeyOf(task) is not { } version
         )
         {
             return;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 
@@ -86,6 +88,10 @@ internal static class TaskDemands
     public static ServiceVersion? VersionOf(ClusterTask task) =>
         task.ServiceId.Length > 0 && task.SpecVersion is { } version ? new ServiceVersion(task.ServiceId, version.Index) : null;
 
+    /// <summary>Gets the key under which a task's failures are remembered. Standalone tasks share one per image or program.</summary>
+    public static ServiceVersion? FailureKeyOf(ClusterTask task) =>
+        TaskSettings.IsStandalone(task) ? new ServiceVersion(ProgramOf(task.Spec), 0) : VersionOf(task);
+
     /// <summary>
     /// Whether two versions of a task have the same requirements. Copies share their unchanged parts, so the comparison is fast.
     /// </summary>
@@ -96,6 +102,24 @@ internal static class TaskDemands
         && Same(left.Endpoint, right.Endpoint)
         && Same(left.LogDriver, right.LogDriver)
         && Same(left.Networks, right.Networks);
+
+    private static string ProgramOf(TaskSpec? spec)
+    {
+        try
+        {
+            return spec?.Generic?.Payload switch
+            {
+                null => $"image:{spec?.Container?.Image}",
+                { } any when any.Is(ProcessSpec.Descriptor) => $"process:{ProcessSpec.Parser.ParseFrom(any.Value).Command}",
+                { } any when any.Is(InProcessSpec.Descriptor) => $"in-process:{InProcessSpec.Parser.ParseFrom(any.Value).Name}",
+                { } any => $"type:{any.TypeUrl}",
+            };
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return "invalid:";
+        }
+    }
 
     private static bool Same(object? left, object? right) => ReferenceEquals(left, right) || Equals(left, right);
 }

@@ -24,7 +24,7 @@ internal sealed class GroupContext
         _plugins = plugins;
         _context = context;
         _serviceId = context.Task.ServiceId;
-        _version = TaskDemands.VersionOf(context.Task);
+        _version = TaskDemands.FailureKeyOf(context.Task);
         _crashedHost = ReplicaCrashes.FindHostToAvoid(context.Task);
         _now = now;
         _number = nodes.NextGroupNumber();

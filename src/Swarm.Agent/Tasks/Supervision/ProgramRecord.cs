@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Runtime.Internal;
 using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Agent.Tasks;
@@ -30,6 +31,8 @@ internal sealed class ProgramRecord
     /// <summary>The standard input, until the program has started.</summary>
     public StoredBytes Input { get; set; } = StoredBytes.Empty;
 
+    public InputProgress InputProgress { get; set; }
+
     public StoredBytes Output { get; set; } = StoredBytes.Empty;
 
     public StoredBytes Error { get; set; } = StoredBytes.Empty;
@@ -50,6 +53,7 @@ internal sealed class ProgramRecord
             Input = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Output = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Error = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
+            InputProgress = (InputProgress)input.ReadEnum(),
         };
     }
 
@@ -84,6 +88,7 @@ internal sealed class ProgramRecord
             output.WriteBytes(bytes.Tail);
         }
 
+        output.WriteEnum((int)InputProgress);
         output.Flush();
         return UnsafeByteOperations.UnsafeWrap(buffer.ToArray());
     }

@@ -54,6 +54,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
         error switch
         {
             null => TaskExits.Create(Outcome.Exited, "", 0),
+            TaskExitException { IsEvicted: true } => TaskExits.Create(Outcome.Canceled, error.Message),
             TaskExitException { IsOutOfMemory: true } exit => TaskExits.Create(Outcome.OutOfMemory, exit.Message, exit.ExitCode),
             TaskExitException { ExitCode: not TaskExitException.UnknownExitCode } exit => TaskExits.Create(Outcome.Exited, exit.Message, exit.ExitCode),
             TaskControllerException { Reason: StatusReason.ContainerUnhealthy } => TaskExits.Create(Outcome.Canceled, error.Message),
@@ -77,7 +78,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
                 _isAbandoned = true;
                 scope.Notify();
                 TaskExit exit = Describe(TaskExitException.UnknownExitCode);
-                exit.Message += $", but its exit could not be confirmed: {failure?.Message ?? "the executor did not report it"}";
+                exit.Message += $", but it may still be running: {failure?.Message ?? "the executor did not report its exit"}";
                 exit.Duration = record.Started.GetElapsed(scope.Time).ToDuration();
                 return exit;
             }

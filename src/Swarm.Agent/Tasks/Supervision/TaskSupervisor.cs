@@ -7,6 +7,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Agent.Tasks;
@@ -42,6 +43,7 @@ internal sealed class TaskSupervisor(TaskManagerMachine machine, TaskScope scope
     {
         bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
+        (controller as ITrackedInput)?.TrackInput(_record.InputProgress, SaveInputProgressAsync);
         _commands = new SandboxCommands(scope, blobs, controller, options)
         {
             IsTaskRunning = () => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false },
@@ -174,6 +176,17 @@ internal sealed class TaskSupervisor(TaskManagerMachine machine, TaskScope scope
 
         Program.Output?.Publish();
         return true;
+    }
+
+    private async Task<bool> SaveInputProgressAsync(InputProgress progress)
+    {
+        bool isSaved = false;
+        await scope.Mailbox.RunAsync(async () =>
+        {
+            _record.InputProgress = progress;
+            isSaved = !scope.IsStopped && !Program.IsStopping && await WriteAsync();
+        });
+        return isSaved;
     }
 
     private async Task CheckpointAsync()
