@@ -67,8 +67,8 @@ switch (args)
     case ["docker", .. string[] rest]:
         return await DockerScenario.RunAsync(rest);
     case ["runs", "process" or "container" or "pool", .. { Length: <= 1 }]:
-        return await ProcessRun.RunAsync((state, stop) =>
-            new RunScenario(state, int.Parse(args.ElementAtOrDefault(2) ?? "3", null), stop).RunAsync(args[1])
+        return await ProcessRun.RunAsync(
+            (state, stop) => new RunScenario(state, int.Parse(args.ElementAtOrDefault(2) ?? "3", null), stop).RunAsync(args[1])
         );
     case ["waiting-clients", .. string[] rest]:
         return await WaitingScenario.RunAsync(rest);

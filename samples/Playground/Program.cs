@@ -44,17 +44,19 @@ app.MapPut("/guest", (ClaimsPrincipal user) =>
 });
 
 RouteGroupBuilder api = app.MapGroup("/api").RequireAuthorization().DisableCookieRedirect();
-api.AddEndpointFilter(async (context, next) =>
-{
-    try
+api.AddEndpointFilter(
+    async (context, next) =>
     {
-        return await next(context);
+        try
+        {
+            return await next(context);
+        }
+        catch (SwarmException e)
+        {
+            return Results.Text(e.Message, statusCode: StatusCodes.Status503ServiceUnavailable);
+        }
     }
-    catch (SwarmException e)
-    {
-        return Results.Text(e.Message, statusCode: StatusCodes.Status503ServiceUnavailable);
-    }
-});
+);
 
 api.MapPost("/runs", async (Script script, HttpContext http, JobQueues queues, ScriptRunner runner, CancellationToken stop) =>
 {
@@ -81,11 +83,13 @@ api.MapDelete("/sandbox", async (HttpContext http, SwarmClient swarm, Cancellati
 app.MapSandboxProxy("/site", UserOf, WebPort)
     .RequireAuthorization()
     .DisableCookieRedirect()
-    .AddEndpointFilter((context, next) =>
-    {
-        context.HttpContext.Response.Headers.ContentSecurityPolicy = "sandbox allow-scripts";
-        return next(context);
-    });
+    .AddEndpointFilter(
+        (context, next) =>
+        {
+            context.HttpContext.Response.Headers.ContentSecurityPolicy = "sandbox allow-scripts";
+            return next(context);
+        }
+    );
 await app.RunAsync();
 
 static string UserOf(HttpContext http) => http.User.Identity!.Name!;

@@ -9,7 +9,8 @@ public partial class SwarmClient
     /// <param name="cancellationToken">Kills the run.</param>
     /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is invalid, the caller lacks permission, or the cluster is unreachable.</exception>
-    public virtual Task<RunResult> RunAsync(SandboxBuilder run, CancellationToken cancellationToken = default) => RunAsync(run, new RunOptions(), cancellationToken);
+    public virtual Task<RunResult> RunAsync(SandboxBuilder run, CancellationToken cancellationToken = default) =>
+        RunAsync(run, new RunOptions(), cancellationToken);
 
     /// <summary>Runs a container or a process at most once, or attaches to the run with the same ID, and waits for it to exit.</summary>
     /// <param name="run">What to run. Start with <see cref="Sandbox.Image"/> or <see cref="Sandbox.Process"/>.</param>

@@ -129,7 +129,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             Version version = (await _services.Access.ConnectAsync(either.Token)).Version;
             IReadOnlyList<string> capabilities = await _services.Capabilities.UpdateAsync(info, either.Token);
             NodeDescription described = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
-            foreach (string capability in capabilities)
+            string[] networks = await _services.Egress.IsSupportedAsync(either.Token)
+                ? [NodeCapabilities.NoNetwork, NodeCapabilities.Egress]
+                : [NodeCapabilities.NoNetwork];
+            foreach (string capability in capabilities.Concat(networks))
             {
                 described.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
             }
@@ -148,12 +151,6 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         if (_services.Networks.Problem is { Length: > 0 } problem)
         {
             description.Engine.Labels[NetworkDrivers.ProblemLabel] = problem;
-        }
-
-        description.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.NoNetwork)] = "true";
-        if (await _services.Egress.IsSupportedAsync(cancellationToken))
-        {
-            description.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.Egress)] = "true";
         }
 
         if (_isFull)

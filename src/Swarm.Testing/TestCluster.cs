@@ -398,13 +398,11 @@ public sealed class TestCluster : IAsyncDisposable
             dependencies.Manager.Dispatcher.AssignmentBatchChanges = 1;
         }
 
-        TestNodeHost? program = _options.ConfigureNode is { } configure
-            ? new TestNodeHost(options, dependencies, builder =>
+        TestNodeHost? program = _options.ConfigureNode is { } configure ? new TestNodeHost(options, dependencies, builder =>
             {
                 builder.Services.AddSingleton(node.Engine ??= new FakeContainerEngine(_mailboxes, _mailboxes.Time));
                 configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)));
-            })
-            : null;
+            }) : null;
         SwarmNode started = program?.Node ?? new SwarmNode(options, dependencies);
         node.Started(started, process, program);
         try

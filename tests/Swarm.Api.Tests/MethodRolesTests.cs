@@ -56,7 +56,7 @@ public sealed class MethodRolesTests
             ("CustomResources", "Put" or "Remove") => Writers,
             ("Revisions", "Promote") or ("DataLocations", "Forget") or ("Drains", "Start") => Writers,
             ("TaskStreams", "Open") => Writers,
-("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
+            ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 
 
             ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes" or "StateHashes", _)

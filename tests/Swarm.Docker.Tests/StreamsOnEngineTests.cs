@@ -74,10 +74,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
 
         await WriteAsync(task, new TaskFile("/tmp") { Kind = TaskFileKind.Directory }, NewFile($"tmp/new/{name}", 3));
 
-        Assert.Equal(
-            "0 1777\n65534 755\n65534 644\n",
-            await ExecAsync(task, $"cd /tmp/new; ln {name} twin; stat -c '%u %a' .. . twin")
-        );
+        Assert.Equal("0 1777\n65534 755\n65534 644\n", await ExecAsync(task, $"cd /tmp/new; ln {name} twin; stat -c '%u %a' .. . twin"));
         long[] lengths = await ((ITaskFileSource)task).ReadFilesAsync("/tmp/new", Cancel).Select(static f => f.Length).ToArrayAsync(Cancel);
         Assert.Equal([0L, 3L, 3L], lengths);
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/etc", 1)));
@@ -234,7 +231,14 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     }
 
     private DockerExecutor NewExecutor(bool isRoot) =>
-        new(new DockerExecutorOptions { Endpoint = shared.Engine.Endpoint, ToolsImage = PrivateEngine.Image, UseHostKernel = isRoot });
+        new(
+            new DockerExecutorOptions
+            {
+                Endpoint = shared.Engine.Endpoint,
+                ToolsImage = PrivateEngine.Image,
+                UseHostKernel = isRoot,
+            }
+        );
 
     private static ClusterTask Sandbox(string script, Action<Api.ContainerSpec>? change = null)
     {

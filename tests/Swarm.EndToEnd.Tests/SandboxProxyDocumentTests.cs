@@ -22,11 +22,13 @@ public sealed class SandboxProxyDocumentTests
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton(cluster.Client).AddAuthorization();
         await using WebApplication app = builder.Build();
-        app.Use(next => context =>
-        {
-            context.User = new ClaimsPrincipal(new System.Security.Principal.GenericIdentity("alice"));
-            return next(context);
-        });
+        app.Use(next =>
+            context =>
+            {
+                context.User = new ClaimsPrincipal(new System.Security.Principal.GenericIdentity("alice"));
+                return next(context);
+            }
+        );
         app.UseAuthorization();
         AppContext.SetData("lab", app);
         (string, string) given = ("null!", "(WebApplication)AppContext.GetData(\"lab\")!");

@@ -122,6 +122,7 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     [Needs(TestMachine.Root)]
     public async Task Prepare_AsRoot_GivesEachTaskAnUnprivilegedUser()
     {

@@ -55,7 +55,9 @@ public sealed class FakeImageTests
         });
         SandboxBuilder build = App.Copy(local.At("project"), "/src").Collect("/src/out").Collect("/evil");
 
-        RunResult result = await cluster.Client.RunAsync(build, new RunOptions { OutputDirectory = local.At("results") }).WaitAsync(TestLimits.Hang);
+        RunResult result = await cluster
+            .Client.RunAsync(build, new RunOptions { OutputDirectory = local.At("results") })
+            .WaitAsync(TestLimits.Hang);
 
         Assert.Equal("source", await File.ReadAllTextAsync(local.At("results/out/app")));
         Assert.Equal("/evil", Assert.Single(result.SkippedFiles).Key);
@@ -85,5 +87,12 @@ public sealed class FakeImageTests
     }
 
     private static Task<TestCluster> StartAsync(Func<FakeProcess, Task<int>> program) =>
-        TestCluster.StartAsync(new TestClusterOptions { Workers = 0, Time = new FakeTimeProvider(), ConfigureNode = node => node.UseFakeImage("app", program) });
+        TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Workers = 0,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node => node.UseFakeImage("app", program),
+            }
+        );
 }

@@ -33,7 +33,12 @@ public sealed class SandboxTelemetryTests
         await Assert.ThrowsAnyAsync<SwarmException>(() => cluster.Client.Sandboxes.ClaimAsync("secret", "secret-2"));
 
         (string Name, string Outcome)[] expected =
-            [("run", "failed-to-start"), ("create", "ready"), ("exec", "exited"), ("claim", "error")];
+        [
+            ("run", "failed-to-start"),
+            ("create", "ready"),
+            ("exec", "exited"),
+            ("claim", "error"),
+        ];
         Assert.Equal(
             expected.Select(e => $"swarm.sandbox.{e.Name} {e.Outcome}"),
             spans.Select(s => $"{s.OperationName} {s.GetTagItem("swarm.sandbox.outcome")}")

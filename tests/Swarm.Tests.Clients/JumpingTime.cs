@@ -7,6 +7,9 @@ internal sealed class JumpingTime(DateTimeOffset start) : TimeProvider
     private readonly Lock _lock = new();
     private DateTimeOffset _now = start;
 
+    /// <summary>Gets or sets whether new timers never fire, for code whose timers are timeouts rather than delays.</summary>
+    public bool IsPaused { get; set; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp() => GetUtcNow().UtcTicks;
@@ -21,7 +24,7 @@ internal sealed class JumpingTime(DateTimeOffset start) : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        if (dueTime != Timeout.InfiniteTimeSpan)
+        if (dueTime != Timeout.InfiniteTimeSpan && !IsPaused)
         {
             lock (_lock)
             {

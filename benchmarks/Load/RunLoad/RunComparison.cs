@@ -32,7 +32,7 @@ internal sealed class RunComparison(int rounds, Func<Task> waitForCleanup, Cance
             }
         }
 
-        Console.WriteLine($"{$"Median of {rounds} rounds",-42}{baseline.Name,14}{subject.Name,14}{"ratio",8}   ratio per round");
+        Console.WriteLine($"{$"Median of {rounds} rounds", -42}{baseline.Name, 14}{subject.Name, 14}{"ratio", 8}   ratio per round");
         Print("until the result (ms)", static m => m.UntilResult.Median());
         if (BatchSize > 0)
         {
@@ -45,7 +45,7 @@ internal sealed class RunComparison(int rounds, Func<Task> waitForCleanup, Cance
             double theirs = results.Select(p => read(p[0])).Median();
             double ours = results.Select(p => read(p[1])).Median();
             string ratios = string.Join(' ', results.Select(p => $"{read(p[1]) / read(p[0]):0.000}"));
-            Console.WriteLine($"{name,-42}{theirs,14:0.00}{ours,14:0.00}{ours / theirs,8:0.000}   {ratios}");
+            Console.WriteLine($"{name, -42}{theirs, 14:0.00}{ours, 14:0.00}{ours / theirs, 8:0.000}   {ratios}");
         }
     }
 

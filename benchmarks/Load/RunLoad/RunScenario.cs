@@ -107,7 +107,16 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
                 },
             };
             string id = (await docker.Containers.CreateContainerAsync(create, stop)).ID;
-            using var streams = await docker.Containers.AttachContainerAsync(id, new() { Stream = true, Stdout = true, Stderr = true }, stop);
+            using var streams = await docker.Containers.AttachContainerAsync(
+                id,
+                new()
+                {
+                    Stream = true,
+                    Stdout = true,
+                    Stderr = true,
+                },
+                stop
+            );
             await docker.Containers.StartContainerAsync(id, new(), stop);
             (string output, _) = await streams.ReadOutputToEndAsync(stop);
             long code = (await docker.Containers.WaitContainerAsync(id, stop)).StatusCode;
@@ -127,8 +136,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
             Opening("warm claim", id => swarm.Sandboxes.ClaimAsync("pool", id, stop))
         );
 
-        Contender Opening(string name, Func<string, Task<Sandbox>> open) =>
-            new(name, async onResult =>
+        Contender Opening(string name, Func<string, Task<Sandbox>> open) => new(name, async onResult =>
             {
                 Sandbox sandbox = await open($"{Guid.NewGuid():N}");
                 onResult();
@@ -154,8 +162,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
         }
     }
 
-    private Contender ThroughSwarm(SwarmClient swarm, SandboxBuilder run) =>
-        new("RunAsync", async onResult =>
+    private Contender ThroughSwarm(SwarmClient swarm, SandboxBuilder run) => new("RunAsync", async onResult =>
         {
             RunResult result = await swarm.RunAsync(run, stop);
             onResult();

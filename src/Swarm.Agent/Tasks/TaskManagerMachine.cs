@@ -286,7 +286,13 @@ internal sealed class TaskManagerMachine
     /// <param name="interrupted">True if it was cancelled because of <see cref="ShouldCancel"/>.</param>
     /// <param name="runtimeStatus">The container and ports after the operation.</param>
     /// <param name="exit">How a supervised task's program finished, if it has.</param>
-    internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now, TaskExit? exit = null)
+    internal void Ended(
+        in TaskOutcome outcome,
+        bool interrupted,
+        TaskRuntimeStatus runtimeStatus,
+        DateTimeOffset now,
+        TaskExit? exit = null
+    )
     {
         ApplyRuntimeStatus(runtimeStatus);
         bool isUnreachable =

@@ -238,7 +238,10 @@ internal sealed partial class TaskSet
     }
 
     private bool IsKept(TaskManagerMachine machine) =>
-        TaskSettings.OutlivesNode(machine.Task) && _options.KeepsIrreplaceableTasks() && !machine.MustStop && !machine.Status.State.IsTerminal();
+        TaskSettings.OutlivesNode(machine.Task)
+        && _options.KeepsIrreplaceableTasks()
+        && !machine.MustStop
+        && !machine.Status.State.IsTerminal();
 
     private bool IsUnwanted(TaskManagerMachine machine)
     {

@@ -19,11 +19,20 @@ internal sealed class OutputReader(ApiCalls calls, string taskId, string command
 
     public async Task ReadAsync(CancellationToken cancellationToken)
     {
-        var position = new OutputPosition { CommandId = commandId, OutputOffset = _output.WrittenCount, ErrorOffset = _error.WrittenCount };
-        await using TaskChannel channel = await calls.OpenAsync(new TaskRequest { TaskId = taskId, ReadOutput = position }, cancellationToken);
+        var position = new OutputPosition
+        {
+            CommandId = commandId,
+            OutputOffset = _output.WrittenCount,
+            ErrorOffset = _error.WrittenCount,
+        };
+        await using TaskChannel channel = await calls.OpenAsync(
+            new TaskRequest { TaskId = taskId, ReadOutput = position },
+            cancellationToken
+        );
         while (_exit is null)
         {
-            TaskFrame frame = await channel.ReadAsync(cancellationToken) ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the node closed the output stream early");
+            TaskFrame frame = await channel.ReadAsync(cancellationToken)
+                ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the node closed the output stream early");
             await AppendAsync(frame.Data, _output, outputCopy, cancellationToken);
             await AppendAsync(frame.ErrorData, _error, errorCopy, cancellationToken);
             _exit = frame.Exit;
@@ -34,7 +43,14 @@ internal sealed class OutputReader(ApiCalls calls, string taskId, string command
     public void Interrupt(RunOutcome outcome, string message)
     {
         bool isTruncated = outcome != RunOutcome.FailedToStart;
-        _exit = new TaskExit { Outcome = (TaskExit.Types.Outcome)outcome, ExitCode = -1, Message = message, OutputTruncated = isTruncated, ErrorTruncated = isTruncated };
+        _exit = new TaskExit
+        {
+            Outcome = (TaskExit.Types.Outcome)outcome,
+            ExitCode = -1,
+            Message = message,
+            OutputTruncated = isTruncated,
+            ErrorTruncated = isTruncated,
+        };
     }
 
     public RunResult ToResult(FileCollector? files = null) =>
@@ -50,7 +66,12 @@ internal sealed class OutputReader(ApiCalls calls, string taskId, string command
             SkippedFiles = files?.Skipped ?? [],
         };
 
-    private static async Task AppendAsync(ByteString data, ArrayBufferWriter<byte> buffer, Stream? copy, CancellationToken cancellationToken)
+    private static async Task AppendAsync(
+        ByteString data,
+        ArrayBufferWriter<byte> buffer,
+        Stream? copy,
+        CancellationToken cancellationToken
+    )
     {
         if (data.IsEmpty)
         {

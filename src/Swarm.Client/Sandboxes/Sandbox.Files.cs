@@ -26,7 +26,9 @@ public partial class Sandbox
         LocalFiles.CheckTaskPath(path);
         ArgumentNullException.ThrowIfNull(content);
         using IDisposable use = KeepAlive();
-        await using FileStream? buffer = content.CanSeek ? null : File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
+        await using FileStream? buffer = content.CanSeek
+            ? null
+            : File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
         if (buffer is not null)
         {
             await content.CopyToAsync(buffer, cancellationToken);
@@ -40,7 +42,11 @@ public partial class Sandbox
         Task SendFileAsync()
         {
             content.Position = start;
-            return _client.Tasks.WriteFilesAsync(TaskId, [new TaskFile(path) { Content = content, Length = content.Length - start }], cancellationToken);
+            return _client.Tasks.WriteFilesAsync(
+                TaskId,
+                [new TaskFile(path) { Content = content, Length = content.Length - start }],
+                cancellationToken
+            );
         }
     }
 
@@ -72,7 +78,10 @@ public partial class Sandbox
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The item at <paramref name="path"/>, and then its descendants.</returns>
     /// <exception cref="SwarmException">The path does not exist (NotFound), or the transfer broke off (Unavailable).</exception>
-    public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(
+        string path,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         using IDisposable use = KeepAlive();
         IAsyncEnumerator<TaskFile> files = null!;

@@ -79,10 +79,21 @@ public partial class Sandbox
     /// <param name="options">The input, timeout and other options.</param>
     /// <param name="cancellationToken">Detaches from a command that has an ID, and kills one that has none.</param>
     /// <returns>The outcome, exit code and output.</returns>
-    public virtual Task<RunResult> ExecAsync(IReadOnlyList<string> command, CommandOptions? options = null, CancellationToken cancellationToken = default) =>
-        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Exec, _session.Calls.Time, span => ExecCoreAsync(command, options, span, cancellationToken));
+    public virtual Task<RunResult> ExecAsync(
+        IReadOnlyList<string> command,
+        CommandOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Exec, _session.Calls.Time, span =>
+            ExecCoreAsync(command, options, span, cancellationToken)
+        );
 
-    private async Task<RunResult> ExecCoreAsync(IReadOnlyList<string> command, CommandOptions? options, Activity? span, CancellationToken cancellationToken)
+    private async Task<RunResult> ExecCoreAsync(
+        IReadOnlyList<string> command,
+        CommandOptions? options,
+        Activity? span,
+        CancellationToken cancellationToken
+    )
     {
         span?.SetTag(SandboxTelemetry.TaskIdTag, TaskId);
         ArgumentNullException.ThrowIfNull(command);
@@ -93,7 +104,10 @@ public partial class Sandbox
         bool hasStarted = false;
         try
         {
-            await _session.OnRunningTaskAsync(() => SendAsync(new() { StartCommand = start }, options.Input, cancellationToken), cancellationToken);
+            await _session.OnRunningTaskAsync(
+                () => SendAsync(new() { StartCommand = start }, options.Input, cancellationToken),
+                cancellationToken
+            );
             hasStarted = true;
             await _session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
 
@@ -130,7 +144,10 @@ public partial class Sandbox
     public virtual async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
     {
         TaskConnection? connection = null;
-        await _session.OnRunningTaskAsync(async () => connection = await _client.Tasks.ConnectAsync(TaskId, port, cancellationToken), cancellationToken);
+        await _session.OnRunningTaskAsync(
+            async () => connection = await _client.Tasks.ConnectAsync(TaskId, port, cancellationToken),
+            cancellationToken
+        );
         return new ActiveConnection(connection!, KeepAlive());
     }
 
@@ -138,8 +155,10 @@ public partial class Sandbox
     /// <param name="options">Which lines to read, and whether to follow. Default: all lines so far.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The lines, oldest first.</returns>
-    public virtual IAsyncEnumerable<LogMessage> ReadLogsAsync(LogSubscriptionOptions? options = null, CancellationToken cancellationToken = default) =>
-        _client.Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, options, cancellationToken);
+    public virtual IAsyncEnumerable<LogMessage> ReadLogsAsync(
+        LogSubscriptionOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => _client.Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, options, cancellationToken);
 
     /// <summary>Measures CPU and memory use, which takes a few seconds.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -187,9 +206,15 @@ public partial class Sandbox
     private CommandStart CreateCommand(IReadOnlyList<string> command, CommandOptions options)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Input.Length, TaskSettings.MaxInputBytes);
-        if (options.Id is "" || options.Environment.Keys.Any(static name => name.Length == 0 || name.Contains('=', StringComparison.Ordinal)))
+        if (
+            options.Id is ""
+            || options.Environment.Keys.Any(static name => name.Length == 0 || name.Contains('=', StringComparison.Ordinal))
+        )
         {
-            throw new ArgumentException("The ID and environment variable names must not be empty, and names must not contain '='.", nameof(options));
+            throw new ArgumentException(
+                "The ID and environment variable names must not be empty, and names must not contain '='.",
+                nameof(options)
+            );
         }
 
         return new CommandStart
@@ -221,11 +246,14 @@ public partial class Sandbox
 
     private sealed class ActiveConnection(TaskConnection inner, IDisposable use) : TaskConnection
     {
-        public override Task CompleteWritesAsync(CancellationToken cancellationToken = default) => inner.CompleteWritesAsync(cancellationToken);
+        public override Task CompleteWritesAsync(CancellationToken cancellationToken = default) =>
+            inner.CompleteWritesAsync(cancellationToken);
 
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => inner.ReadAsync(buffer, cancellationToken);
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            inner.ReadAsync(buffer, cancellationToken);
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => inner.WriteAsync(buffer, cancellationToken);
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            inner.WriteAsync(buffer, cancellationToken);
 
         // Unlike Dispose, this waits for written bytes to reach the node.
         public override async ValueTask DisposeAsync()

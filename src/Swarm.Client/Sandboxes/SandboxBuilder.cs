@@ -26,7 +26,12 @@ public sealed class SandboxBuilder
     private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(30);
 
     // A one-task job carries the task's settings, so that the service builders and their validation apply.
-    private ServiceSpec _template = new() { Annotations = new() { Name = "sandbox" }, Task = new(), ReplicatedJob = new() { MaxConcurrent = 1, TotalCompletions = 1 } };
+    private ServiceSpec _template = new()
+    {
+        Annotations = new() { Name = "sandbox" },
+        Task = new(),
+        ReplicatedJob = new() { MaxConcurrent = 1, TotalCompletions = 1 },
+    };
     private TimeSpan? _timeout;
     private TimeSpan? _keepResult;
     private TimeSpan? _lifetime;
@@ -84,7 +89,16 @@ public sealed class SandboxBuilder
         LocalFiles.CheckTaskPath(path);
         ArgumentNullException.ThrowIfNull(content);
         var mode = (UnixFileMode)(executable ? 0b111_101_101 : 0b110_100_100);
-        return AddFiles(() => [new TaskFile(path) { Content = new MemoryStream(content), Length = content.Length, Mode = mode }]);
+        return AddFiles(() =>
+            [
+                new TaskFile(path)
+                {
+                    Content = new MemoryStream(content),
+                    Length = content.Length,
+                    Mode = mode,
+                },
+            ]
+        );
     }
 
     /// <summary>Streams a local file or directory of any size into the task before the program starts.</summary>
@@ -217,7 +231,9 @@ public sealed class SandboxBuilder
     public SandboxBuilder Container(Action<ContainerBuilder> configure) =>
         IsContainer
             ? Configure(task => task.Container(configure))
-            : throw new InvalidOperationException("This setting requires a container. Start with Sandbox.Image instead of Sandbox.Process.");
+            : throw new InvalidOperationException(
+                "This setting requires a container. Start with Sandbox.Image instead of Sandbox.Process."
+            );
 
     /// <summary>Sets task options that services have too, such as constraints, reservations, networks or a custom executor.</summary>
     /// <param name="configure">Changes the options. Replicas, published ports, restarts and updates do not apply, and are rejected.</param>
@@ -227,7 +243,12 @@ public sealed class SandboxBuilder
         ArgumentNullException.ThrowIfNull(configure);
         ServiceSpec changed = _template.Clone();
         configure(new ServiceBuilder(changed));
-        var allowed = new ServiceSpec { Annotations = changed.Annotations, Task = changed.Task, ReplicatedJob = _template.ReplicatedJob };
+        var allowed = new ServiceSpec
+        {
+            Annotations = changed.Annotations,
+            Task = changed.Task,
+            ReplicatedJob = _template.ReplicatedJob,
+        };
         return changed.Equals(allowed) && changed.Task.Restart is null
             ? With(next => next._template = changed)
             : throw new ArgumentException(
@@ -324,10 +345,13 @@ public sealed class SandboxBuilder
     private string? FindMisplacedSetting(bool isRun) =>
         isRun switch
         {
-            true when (_lifetime ?? _idleTimeout) is not null => "ExpireAfter and ExpireWhenIdle apply only to sandboxes. Use Timeout to limit a run",
+            true when (_lifetime ?? _idleTimeout) is not null =>
+                "ExpireAfter and ExpireWhenIdle apply only to sandboxes. Use Timeout to limit a run",
             true when _readyPort is not null => "ReadyOnPort applies only to sandboxes. Use Sandboxes.GetOrCreateAsync to start a server",
-            false when (_timeout ?? _keepResult) is not null => "Timeout and KeepResult apply only to runs. Use ExpireAfter to limit a sandbox",
-            false when _maxOutput is not null || !Inputs.StandardInput.IsEmpty => "Input and MaxOutput apply only to runs. In a sandbox, set them in CommandOptions",
+            false when (_timeout ?? _keepResult) is not null =>
+                "Timeout and KeepResult apply only to runs. Use ExpireAfter to limit a sandbox",
+            false when _maxOutput is not null || !Inputs.StandardInput.IsEmpty =>
+                "Input and MaxOutput apply only to runs. In a sandbox, set them in CommandOptions",
             false when CollectedPaths.Count > 0 => "Collect applies only to runs. Use DownloadAsync to read a sandbox's files",
             _ => null,
         };

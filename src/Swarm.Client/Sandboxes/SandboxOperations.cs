@@ -75,14 +75,24 @@ public class SandboxOperations
     /// <param name="options">The filters. Default: all sandboxes, and no runs.</param>
     /// <param name="cancellationToken">Stops the listing.</param>
     /// <returns>The sandboxes, in no particular order.</returns>
-    public virtual async IAsyncEnumerable<Sandbox> ListAsync(SandboxListOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<Sandbox> ListAsync(
+        SandboxListOptions? options = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         options ??= new SandboxListOptions();
         string token = "";
         do
         {
-            var request = new ListSandboxesRequest { Labels = { options.Labels }, IncludeRuns = options.IncludeRuns, PageToken = token };
-            ListSandboxesResponse page = await CallAsync(_calls.Sandboxes.ListSandboxesAsync(request, cancellationToken: cancellationToken));
+            var request = new ListSandboxesRequest
+            {
+                Labels = { options.Labels },
+                IncludeRuns = options.IncludeRuns,
+                PageToken = token,
+            };
+            ListSandboxesResponse page = await CallAsync(
+                _calls.Sandboxes.ListSandboxesAsync(request, cancellationToken: cancellationToken)
+            );
             foreach (SandboxInfo info in page.Sandboxes)
             {
                 yield return ToHandle(info);
@@ -105,10 +115,20 @@ public class SandboxOperations
     /// <param name="size">How many unclaimed instances to keep, from 0 to 10,000.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <returns>The pool's status.</returns>
-    public virtual async Task<SandboxPoolInfo> SetPoolAsync(string name, SandboxBuilder sandbox, int size, CancellationToken cancellationToken = default)
+    public virtual async Task<SandboxPoolInfo> SetPoolAsync(
+        string name,
+        SandboxBuilder sandbox,
+        int size,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfNegative(size);
-        var request = new SetSandboxPoolRequest { Name = name, Spec = await BuildAsync(sandbox, isRun: false, cancellationToken), Size = (uint)size };
+        var request = new SetSandboxPoolRequest
+        {
+            Name = name,
+            Spec = await BuildAsync(sandbox, isRun: false, cancellationToken),
+            Size = (uint)size,
+        };
         return await CallAsync(_calls.Sandboxes.SetPoolAsync(request, cancellationToken: cancellationToken));
     }
 
@@ -161,7 +181,12 @@ public class SandboxOperations
 
     private static Task<T> CallAsync<T>(Grpc.Core.AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, Unsupported);
 
-    private async Task<RunResult> AttachAsync(SandboxSession session, SandboxBuilder run, RunOptions options, CancellationToken cancellationToken)
+    private async Task<RunResult> AttachAsync(
+        SandboxSession session,
+        SandboxBuilder run,
+        RunOptions options,
+        CancellationToken cancellationToken
+    )
     {
         string taskId = session.Info.TaskId;
         var output = new OutputReader(_calls, taskId, commandId: "", options.StandardOutput, options.StandardError);
@@ -201,13 +226,16 @@ public class SandboxOperations
     }
 
     private Task<Sandbox> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken) =>
-        SandboxTelemetry.MeasureAsync(
-            request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create,
-            _calls.Time,
-            span => OpenCoreAsync(request, input, span, cancellationToken)
+        SandboxTelemetry.MeasureAsync(request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create, _calls.Time, span =>
+            OpenCoreAsync(request, input, span, cancellationToken)
         );
 
-    private async Task<Sandbox> OpenCoreAsync(CreateSandboxRequest request, SandboxInput input, Activity? span, CancellationToken cancellationToken)
+    private async Task<Sandbox> OpenCoreAsync(
+        CreateSandboxRequest request,
+        SandboxInput input,
+        Activity? span,
+        CancellationToken cancellationToken
+    )
     {
         SandboxSession session = await CreateAsync(request, cancellationToken);
         span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);

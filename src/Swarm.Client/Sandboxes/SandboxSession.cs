@@ -33,10 +33,17 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     private string Name => $"{(Info.IsRun ? "run" : "sandbox")} '{Info.Id}'";
 
     public Task RefreshAsync(ulong afterVersion, CancellationToken cancellationToken) =>
-        UpdateAsync(calls.Sandboxes.GetSandboxAsync(new() { Sandbox = _reference, AfterVersion = afterVersion }, cancellationToken: cancellationToken));
+        UpdateAsync(
+            calls.Sandboxes.GetSandboxAsync(
+                new() { Sandbox = _reference, AfterVersion = afterVersion },
+                cancellationToken: cancellationToken
+            )
+        );
 
     public Task RenewAsync(Google.Protobuf.WellKnownTypes.Duration? lifetime, CancellationToken cancellationToken) =>
-        UpdateAsync(calls.Sandboxes.RenewSandboxAsync(new() { Sandbox = _reference, Lifetime = lifetime }, cancellationToken: cancellationToken));
+        UpdateAsync(
+            calls.Sandboxes.RenewSandboxAsync(new() { Sandbox = _reference, Lifetime = lifetime }, cancellationToken: cancellationToken)
+        );
 
     public Task RemoveAsync(CancellationToken cancellationToken) =>
         ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
@@ -71,7 +78,10 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 
         async Task SendAsync()
         {
-            await using TaskChannel channel = await calls.OpenAsync(new TaskRequest { TaskId = Info.TaskId, Start = true }, cancellationToken);
+            await using TaskChannel channel = await calls.OpenAsync(
+                new TaskRequest { TaskId = Info.TaskId, Start = true },
+                cancellationToken
+            );
             while (await channel.ReadAsync(cancellationToken) is { } frame)
             {
                 if (frame.Accepted)
@@ -138,22 +148,22 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
         catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
         {
-await WaitForExitAsync(cancellationToken);
+            await WaitForExitAsync(cancellationToken);
             ThrowIfStopped();
             throw new SandboxStoppedException($"{Name} has stopped", e);
         }
     }
 
     /// <summary>Gives the node's report of an exit time to reach the managers. Other changes, such as its return, can come first.</summary>
-public async Task WaitForExitAsync(CancellationToken cancellationToken)
-{
-for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
-{
-await RefreshAsync(Info.Version, cancellationToken);
-}
-}
+    public async Task WaitForExitAsync(CancellationToken cancellationToken)
+    {
+        for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
+        {
+            await RefreshAsync(Info.Version, cancellationToken);
+        }
+    }
 
-/// <summary>Throws if the managers have no result to offer from the node.</summary>
+    /// <summary>Throws if the managers have no result to offer from the node.</summary>
     public void ThrowIfGone()
     {
         if (Info is { State: State.Lost } or { Exit.Outcome: TaskExit.Types.Outcome.FailedToStart } or { NodeId.Length: 0 })
@@ -175,7 +185,8 @@ await RefreshAsync(Info.Version, cancellationToken);
             _ when info.IsRun => info.Message,
             RunOutcome.FailedToStart => $"{Name} failed to start: {info.Message}",
             RunOutcome.NodeLost => $"{Name} is lost: {info.Message}. Remove it to start a new one with this ID",
-            RunOutcome.Exited => $"{Name} has stopped because its main program exited with code {exit.ExitCode}. Check its logs, and remove it to start a new one with this ID",
+            RunOutcome.Exited =>
+                $"{Name} has stopped because its main program exited with code {exit.ExitCode}. Check its logs, and remove it to start a new one with this ID",
             _ => $"{Name} has stopped: {info.Message}. Remove it to start a new one with this ID",
         };
         throw new SandboxStoppedException(message) { Outcome = outcome };

@@ -23,7 +23,9 @@ internal static class LocalFiles
 
     public static bool IsBelowRoot(string relativePath) =>
         relativePath.Length == 0
-        || (!relativePath.Contains('\0', StringComparison.Ordinal) && !relativePath.Split('/').Any(static part => part is "" or "." or ".."));
+        || (
+            !relativePath.Contains('\0', StringComparison.Ordinal) && !relativePath.Split('/').Any(static part => part is "" or "." or "..")
+        );
 
     public static string Join(string root, string relativePath) => relativePath.Length == 0 ? root : $"{root.TrimEnd('/')}/{relativePath}";
 
@@ -33,17 +35,30 @@ internal static class LocalFiles
         if (!Directory.Exists(localPath))
         {
             using FileStream content = File.OpenRead(localPath);
-            yield return new TaskFile(path) { Content = content, Length = content.Length, Mode = mode, ModifiedAt = File.GetLastWriteTimeUtc(localPath) };
+            yield return new TaskFile(path)
+            {
+                Content = content,
+                Length = content.Length,
+                Mode = mode,
+                ModifiedAt = File.GetLastWriteTimeUtc(localPath),
+            };
             yield break;
         }
 
         yield return new TaskFile(path) { Kind = TaskFileKind.Directory, Mode = mode };
-        foreach (FileSystemInfo child in new DirectoryInfo(localPath).EnumerateFileSystemInfos().OrderBy(static c => c.Name, StringComparer.Ordinal))
+        foreach (
+            FileSystemInfo child in new DirectoryInfo(localPath)
+                .EnumerateFileSystemInfos()
+                .OrderBy(static c => c.Name, StringComparer.Ordinal)
+        )
         {
             // Following a link in an untrusted checkout would hand the application's own files to the task.
             if (child.LinkTarget is not null)
             {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot copy '{child.FullName}' because it is a symbolic link. Remove it, or upload an archive");
+                throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    $"cannot copy '{child.FullName}' because it is a symbolic link. Remove it, or upload an archive"
+                );
             }
 
             foreach (TaskFile file in Read(child.FullName, Join(path, child.Name)))
@@ -66,7 +81,11 @@ internal static class LocalFiles
         {
             // Windows gives backslashes, trailing dots and device names a meaning of their own.
             target = Path.Join(target, name);
-            if (name.IndexOfAny(Path.GetInvalidFileNameChars()) >= 0 || Path.GetFullPath(target) != target || new FileInfo(target).LinkTarget is not null)
+            if (
+                name.IndexOfAny(Path.GetInvalidFileNameChars()) >= 0
+                || Path.GetFullPath(target) != target
+                || new FileInfo(target).LinkTarget is not null
+            )
             {
                 return "its local path is invalid, or passes through a symbolic link";
             }

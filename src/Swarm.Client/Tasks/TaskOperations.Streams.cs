@@ -29,7 +29,11 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The item at <paramref name="path"/>, and then its descendants. Their paths never contain <c>..</c>.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(string id, string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(
+        string id,
+        string path,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         LocalFiles.CheckTaskPath(path);
         await using TaskChannel channel = await Calls.OpenAsync(new TaskRequest { TaskId = id, Download = path }, cancellationToken);
@@ -37,7 +41,10 @@ public partial class TaskOperations
         {
             yield return LocalFiles.IsBelowRoot(file.Path)
                 ? file
-                : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the node sent '{ForeignText.Clean(file.Path)}', which is outside '{path}'");
+                : throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    $"the node sent '{ForeignText.Clean(file.Path)}', which is outside '{path}'"
+                );
         }
     }
 
@@ -61,7 +68,12 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
     /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    public virtual async Task<IReadOnlyDictionary<string, string>> CopyFromAsync(string id, string path, string localPath, CancellationToken cancellationToken = default)
+    public virtual async Task<IReadOnlyDictionary<string, string>> CopyFromAsync(
+        string id,
+        string path,
+        string localPath,
+        CancellationToken cancellationToken = default
+    )
     {
         var skipped = new SortedDictionary<string, string>(StringComparer.Ordinal);
         await foreach (TaskFile file in ReadFilesAsync(id, path, cancellationToken))

@@ -60,10 +60,12 @@ public abstract class TaskConnection : Stream
 
 #pragma warning disable VSTHRD002, RS0030 // Database drivers and StreamWriter expect a network stream to support blocking calls.
     /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => Task.Run(() => ReadAsync(buffer, offset, count)).GetAwaiter().GetResult();
+    public override int Read(byte[] buffer, int offset, int count) =>
+        Task.Run(() => ReadAsync(buffer, offset, count)).GetAwaiter().GetResult();
 
     /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => Task.Run(() => WriteAsync(buffer, offset, count)).GetAwaiter().GetResult();
+    public override void Write(byte[] buffer, int offset, int count) =>
+        Task.Run(() => WriteAsync(buffer, offset, count)).GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002, RS0030
 
     /// <inheritdoc/>

@@ -40,17 +40,29 @@ public static class TaskExits
             TaskState.Shutdown or TaskState.Remove => Create(Outcome.Canceled, status.Err.Length > 0 ? status.Err : "the task was stopped"),
             TaskState.Rejected when status.GetReason() == StatusReason.TaskRejected => Create(Outcome.Canceled, message),
             TaskState.Rejected => Create(Outcome.FailedToStart, message),
-            TaskState.Failed when status.Container is { ExitCode: > 0 } container && !status.HasEndedWithHost() =>
-                Create(Outcome.Exited, message, container.ExitCode),
+            TaskState.Failed when status.Container is { ExitCode: > 0 } container && !status.HasEndedWithHost() => Create(
+                Outcome.Exited,
+                message,
+                container.ExitCode
+            ),
             _ => Create(Outcome.NodeLost, message),
         };
     }
 
     /// <summary>Creates a result. An exit code of -1 means that there is none.</summary>
     public static TaskExit Create(Outcome outcome, string message, int exitCode = -1) =>
-        new() { Outcome = outcome, Message = message, ExitCode = exitCode };
+        new()
+        {
+            Outcome = outcome,
+            Message = message,
+            ExitCode = exitCode,
+        };
 
     /// <summary>Creates the tag that a node appends to the message of a FAILED status.</summary>
     public static string CreateTag(TaskExit exit) =>
-        StatusText.CreateTag(Tag, ((int)exit.Outcome).ToString(CultureInfo.InvariantCulture), exit.ExitCode.ToString(CultureInfo.InvariantCulture));
+        StatusText.CreateTag(
+            Tag,
+            ((int)exit.Outcome).ToString(CultureInfo.InvariantCulture),
+            exit.ExitCode.ToString(CultureInfo.InvariantCulture)
+        );
 }

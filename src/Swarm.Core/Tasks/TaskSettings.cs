@@ -32,7 +32,8 @@ public static class TaskSettings
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
     /// <summary>Gets whether a task runs work without a service, so that nothing will replace it.</summary>
-    public static bool IsStandalone(ClusterTask task) => task.ServiceId.Length == 0 && task.ServiceAnnotations is not null && task.Spec?.Attachment is null;
+    public static bool IsStandalone(ClusterTask task) =>
+        task.ServiceId.Length == 0 && task.ServiceAnnotations is not null && task.Spec?.Attachment is null;
 
     /// <summary>Gets whether a task keeps running while its node restarts, because nothing would replace it.</summary>
     public static bool OutlivesNode(ClusterTask task) =>
@@ -59,7 +60,12 @@ public static class TaskSettings
     {
         Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
         Check(HoldLabel, isStandalone, static text => text == "true", "true");
-        Check(MaxOutputLabel, isStandalone, static text => LabelValues.ParseNumber(text, (int)MaxOutputBytes) is not null, "a byte count of up to 1 GiB");
+        Check(
+            MaxOutputLabel,
+            isStandalone,
+            static text => LabelValues.ParseNumber(text, (int)MaxOutputBytes) is not null,
+            "a byte count of up to 1 GiB"
+        );
         Check(ReadyPortLabel, isStandalone, static text => LabelValues.ParseNumber(text, ushort.MaxValue) > 0, "a port from 1 to 65535");
 
         void Check(string label, bool isAllowed, Func<string, bool> isValid, string expected)

@@ -128,9 +128,8 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
             return target;
         }
 
-        string[] kept = Array.FindAll(
-            query.Split('&'),
-            static pair => !Uri.UnescapeDataString(pair.Split('=')[0]).Equals("access_token", StringComparison.OrdinalIgnoreCase)
+        string[] kept = Array.FindAll(query.Split('&'), static pair =>
+            !Uri.UnescapeDataString(pair.Split('=')[0]).Equals("access_token", StringComparison.OrdinalIgnoreCase)
         );
         return kept.Length == 0 ? resource : $"{resource}?{string.Join('&', kept)}";
     }

@@ -44,13 +44,18 @@ internal static class SecretAndConfigCommands
 
     private static void RequireNoStandaloneUser(IStoreReader state, IStoreObject stored, string kind)
     {
-        ClusterTask? user = state.TasksByService("").FirstOrDefault(task => task.MustRun() && task.Spec is { } spec && Uses(spec, stored.Id));
+        ClusterTask? user = state
+            .TasksByService("")
+            .FirstOrDefault(task => task.MustRun() && task.Spec is { } spec && Uses(spec, stored.Id));
         ControlRules.DataInUse.Require(user is null, kind, stored.Name, "task", user is null ? null : ObjectNaming.GetName(user));
     }
 
     private static bool Uses(TaskSpec spec, string id) =>
         spec.ResourceReferences.Any(r => r.ResourceId == id)
-        || (spec.Container is { } container && (container.Secrets.Any(s => s.SecretId == id) || container.Configs.Any(c => c.ConfigId == id)));
+        || (
+            spec.Container is { } container
+            && (container.Secrets.Any(s => s.SecretId == id) || container.Configs.Any(c => c.ConfigId == id))
+        );
 
     // Responses do not contain the data of secrets. So a client that changes the received spec sends it back without the data.
     private static bool IsSame(ByteString stored, ByteString desired) => desired.IsEmpty || desired.Equals(stored);

@@ -78,7 +78,8 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
 
         static SandboxRecord? Read(IStoreObject? o) => o is Resource stored ? SandboxRecords.Read(stored) : null;
 
-        static bool HasSameStatus(Node? a, Node? b) => a?.Status?.State == b?.Status?.State && a?.Spec?.Availability == b?.Spec?.Availability;
+        static bool HasSameStatus(Node? a, Node? b) =>
+            a?.Status?.State == b?.Status?.State && a?.Spec?.Availability == b?.Spec?.Availability;
     }
 
     public bool Reconcile(IControllerContext context)

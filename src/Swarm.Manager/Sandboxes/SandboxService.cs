@@ -144,7 +144,11 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
     {
         SandboxSpecs.Validate(request);
         var pool = new SandboxPoolRecord { Settings = request, SpecHash = SandboxSpecs.Hash(request) };
-        await manager.SubmitAsync("sandbox.set-pool", tx => manager.WriteOnce(tx, context, () => SavePool(tx, pool)), context.CancellationToken);
+        await manager.SubmitAsync(
+            "sandbox.set-pool",
+            tx => manager.WriteOnce(tx, context, () => SavePool(tx, pool)),
+            context.CancellationToken
+        );
         return Array.Find(await DescribePoolsAsync(context), p => p.Name == request.Name) ?? throw PoolNotFound(request.Name);
     }
 

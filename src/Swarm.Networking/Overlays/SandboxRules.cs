@@ -89,12 +89,19 @@ internal static class SandboxRules
             PacketRule rule = endpoint.IsDefaultRoute ? arriving : leaving;
             foreach (IPAddress address in endpoint.Addresses.Where(a => a.AddressFamily == balancer.AddressFamily))
             {
-                yield return rule with { Source = SingleAddress(address) };
+                yield return rule with
+                {
+                    Source = SingleAddress(address),
+                };
             }
         }
 
         // Without any privileges, a task can also send from its address in another network.
-        yield return leaving with { Action = new PacketAction.Accept(), Source = network.SubnetOf(balancer) };
+        yield return leaving with
+        {
+            Action = new PacketAction.Accept(),
+            Source = network.SubnetOf(balancer),
+        };
         yield return leaving;
     }
 

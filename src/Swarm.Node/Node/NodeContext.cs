@@ -23,7 +23,12 @@ internal sealed class NodeContext
     {
         Configured = options.Copy();
         _options = Configured;
-        _state = new NodeLifeState { Addresses = UsedAddresses.Of(options), StopsTasks = options.Tasks.StopOnShutdown, KeepsIrreplaceableTasks = options.Tasks.KeepIrreplaceable };
+        _state = new NodeLifeState
+        {
+            Addresses = UsedAddresses.Of(options),
+            StopsTasks = options.Tasks.StopOnShutdown,
+            KeepsIrreplaceableTasks = options.Tasks.KeepIrreplaceable,
+        };
         Dependencies = dependencies;
         VitalFeatureMethods = [.. dependencies.Manager.GetFeatures().SelectMany(static feature => feature.VitalMethods)];
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();

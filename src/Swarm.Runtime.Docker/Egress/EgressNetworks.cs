@@ -178,9 +178,9 @@ internal sealed class EgressNetworks(
     {
         IPNetwork[] taken = [.. all.SelectMany(static n => EngineNetworkPlanner.GetSubnets(n.IPAM))];
         return Enumerable
-                .Range(Random.Shared.Next(EgressLink.Slots), EgressLink.Slots)
-                .Select(slot => new EgressLink(slot % EgressLink.Slots, policy))
-                .FirstOrDefault(link => !taken.Any(subnet => IpRanges.Overlap(subnet, link.GetSubnet(isIPv6: false))))
+            .Range(Random.Shared.Next(EgressLink.Slots), EgressLink.Slots)
+            .Select(slot => new EgressLink(slot % EgressLink.Slots, policy))
+            .FirstOrDefault(link => !taken.Any(subnet => IpRanges.Overlap(subnet, link.GetSubnet(isIPv6: false))))
             ?? throw new TaskControllerException("egress policies need a free subnet in 198.19.0.0/17: remove Docker networks that use it");
     }
 

@@ -109,7 +109,12 @@ internal sealed class BusyBox(DockerServices services, string nodeId)
         Task AddAsync(string path, byte[] content) =>
             upload.AddAsync(
                 path,
-                new TaskFile(path) { Content = new MemoryStream(content), Length = content.Length, Mode = ContainerArchive.ExecutableMode },
+                new TaskFile(path)
+                {
+                    Content = new MemoryStream(content),
+                    Length = content.Length,
+                    Mode = ContainerArchive.ExecutableMode,
+                },
                 owner: default
             );
     }

@@ -200,7 +200,12 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
             async (_, token) =>
             {
                 string[] command = [.. shell, "-c", SignalScript, "swarm-kill", marker, signal, groups];
-                var start = new ExecStart { Command = { command }, User = user, Dir = "/" };
+                var start = new ExecStart
+                {
+                    Command = { command },
+                    User = user,
+                    Dir = "/",
+                };
                 ExecProcess script = await CreateAsync(target, start, token);
                 using ExecConnection connection = await ExecConnection.OpenAsync(Services.Access, script.ExecId, null, token);
 

@@ -122,9 +122,8 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         }
 
         bool hasFallback = local && policy is null;
-        string? error = policy == PullPolicy.Never
-            ? "the pull policy is never"
-            : await QueuePullAsync(image, credentials, hasFallback, progress, stop);
+        string? error =
+            policy == PullPolicy.Never ? "the pull policy is never" : await QueuePullAsync(image, credentials, hasFallback, progress, stop);
         if (error is null)
         {
             return;

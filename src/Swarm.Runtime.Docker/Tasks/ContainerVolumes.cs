@@ -36,15 +36,16 @@ internal static class ContainerVolumes
         }
 
         // The plan adds the volumes for copies of secrets after the mounts of the spec.
-        string[] temporary = IsShortLived(task) || LocalVolumes.MayLoseData(task.ServiceAnnotations)
-            ? [All]
-            :
-            [
-                .. mounts
-                    .Skip(task.Spec.Container.Mounts.Count(static m => m.Type != Api.Mount.Types.Type.Cluster))
-                    .Where(static m => m.Type == "volume" && m.Source is null)
-                    .Select(static m => m.Target!),
-            ];
+        string[] temporary =
+            IsShortLived(task) || LocalVolumes.MayLoseData(task.ServiceAnnotations)
+                ? [All]
+                :
+                [
+                    .. mounts
+                        .Skip(task.Spec.Container.Mounts.Count(static m => m.Type != Api.Mount.Types.Type.Cluster))
+                        .Where(static m => m.Type == "volume" && m.Source is null)
+                        .Select(static m => m.Target!),
+                ];
         if (temporary.Length > 0)
         {
             container.Labels![ContainerLabels.TemporaryVolumes] = string.Join('\n', temporary);

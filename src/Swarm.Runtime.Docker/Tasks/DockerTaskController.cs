@@ -211,7 +211,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     throw new TaskExitException(ExecConnection.InputLost);
                 }
 
-                bool outOfMemory = end is not null
+                bool outOfMemory =
+                    end is not null
                     && !_container.IsStopped
                     && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
                 NoteEnd(end);
@@ -236,8 +237,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    bool mayHaveData = !ContainerVolumes.IsShortLived(_task)
-                        && services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly);
+                    bool mayHaveData =
+                        !ContainerVolumes.IsShortLived(_task) && services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly);
                     await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
                 }
 

@@ -41,7 +41,8 @@ internal sealed class EngineDisk
     {
         try
         {
-            return OperatingSystem.IsLinux()
+            return
+                OperatingSystem.IsLinux()
                 && access.Endpoint.Scheme == "unix"
                 && Directory.Exists(folder)
                 && new DriveInfo(folder) is { TotalSize: > 0 } disk

@@ -196,7 +196,12 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
     )
     {
         EngineSession session = await services.Access.ConnectAsync(stop);
-        var parameters = new ContainerLogsParameters { ShowStdout = true, ShowStderr = true, Follow = follow };
+        var parameters = new ContainerLogsParameters
+        {
+            ShowStdout = true,
+            ShowStderr = true,
+            Follow = follow,
+        };
         using MultiplexedStream log = await session.Client.Containers.GetContainerLogsAsync(state.ID, parameters, stop);
         var rotation = new LogRotation(state.HostConfig?.LogConfig);
         byte[] buffer = new byte[ExecConnection.ChunkBytes];

@@ -14,9 +14,11 @@ internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record,
     public bool IsReleased { get; set; }
 
     /// <summary>Takes ownership of the supervisor's descriptor, and reaps the supervisor when it exits.</summary>
-    public void Watch(SafeFileHandle supervisor) => services.Watcher.AddProcess(supervisor, record.TaskId, () => TaskProcesses.Reap(record));
+    public void Watch(SafeFileHandle supervisor) =>
+        services.Watcher.AddProcess(supervisor, record.TaskId, () => TaskProcesses.Reap(record));
 
-    public IAsyncEnumerable<ExecChunk> ReadOutputAsync(CancellationToken cancellationToken = default) => Capture.ReadAsync(cancellationToken);
+    public IAsyncEnumerable<ExecChunk> ReadOutputAsync(CancellationToken cancellationToken = default) =>
+        Capture.ReadAsync(cancellationToken);
 
     public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
     {

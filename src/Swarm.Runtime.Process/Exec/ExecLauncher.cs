@@ -31,7 +31,12 @@ internal static class ExecLauncher
         TaskNamespace? network
     )
     {
-        ProcessPlan plan = ProcessPlanner.Plan(CreateTask(task, start), services.Options, record.FindServiceUser(directory), directory.Work);
+        ProcessPlan plan = ProcessPlanner.Plan(
+            CreateTask(task, start),
+            services.Options,
+            record.FindServiceUser(directory),
+            directory.Work
+        );
         plan = plan with { Environment = [.. variables, .. plan.Environment] };
         using SafeFileHandle? work =
             plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)

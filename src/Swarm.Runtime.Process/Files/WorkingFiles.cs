@@ -72,7 +72,11 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw Error(e.HResult == Linux.ENOENT ? SwarmErrorCode.NotFound : SwarmErrorCode.InvalidArgument, $"cannot read '{path}'", e);
+                throw Error(
+                    e.HResult == Linux.ENOENT ? SwarmErrorCode.NotFound : SwarmErrorCode.InvalidArgument,
+                    $"cannot read '{path}'",
+                    e
+                );
             }
         }
     }

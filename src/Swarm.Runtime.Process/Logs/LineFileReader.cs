@@ -63,7 +63,11 @@ internal sealed class LineFileReader(string path) : IDisposable
             for (int end; (end = Array.IndexOf(chunk, (byte)'\n', start, length - start)) >= 0; start = end + 1)
             {
                 LineFileEntry? parsed = Parse(chunk.AsMemory(start, end - start));
-                if (parsed is { } header && LineFileEntry.IsBlock(header.Kind) && Utf8Parser.TryParse(header.Data.Span, out uint bytes, out _))
+                if (
+                    parsed is { } header
+                    && LineFileEntry.IsBlock(header.Kind)
+                    && Utf8Parser.TryParse(header.Data.Span, out uint bytes, out _)
+                )
                 {
                     if (bytes >= length - end - 1)
                     {

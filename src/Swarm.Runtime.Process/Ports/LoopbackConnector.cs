@@ -84,7 +84,9 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
         // The address is printed as little-endian 32-bit words.
         var bound = new IPAddress(Convert.FromHexString(hexAddress).Chunk(4).SelectMany(static word => Enumerable.Reverse(word)).ToArray());
         bound = bound.IsIPv4MappedToIPv6 ? bound.MapToIPv4() : bound;
-        return bound.Equals(target) || bound.Equals(IPAddress.IPv6Any) || (bound.Equals(IPAddress.Any) && target.Equals(IPAddress.Loopback));
+        return bound.Equals(target)
+            || bound.Equals(IPAddress.IPv6Any)
+            || (bound.Equals(IPAddress.Any) && target.Equals(IPAddress.Loopback));
     }
 
     private async Task<bool> OwnsAllAsync(List<Listener> listeners)

@@ -73,7 +73,9 @@ internal sealed class ServiceUsers
 
         // A task without a service has its own user.
         string service =
-            !TaskSettings.IsStandalone(task) && task.ServiceAnnotations?.Name is { Length: > 0 } name ? name : ServiceUser.NameOfTask(task.Id);
+            !TaskSettings.IsStandalone(task) && task.ServiceAnnotations?.Name is { Length: > 0 } name
+                ? name
+                : ServiceUser.NameOfTask(task.Id);
         lock (_lock)
         {
             ServiceUser? user = _tasks.Values.FirstOrDefault(other => other.Service == service);

@@ -30,7 +30,10 @@ internal sealed partial class ProcessRun
         ProcessSpec spec = ProcessPlanner.ReadSpec(task);
         if (spec.Dir.Length > 0 && record.WorkingDirectory is null)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} has no recorded working directory. Replace the task");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task {TaskId} has no recorded working directory. Replace the task"
+            );
         }
 
         UserAccount? user = record.FindServiceUser(_directory) ?? ProcessPlanner.ResolveUser(spec.User, _services.Options);
@@ -39,7 +42,9 @@ internal sealed partial class ProcessRun
 
     public async Task<TaskConnection> ConnectAsync(ClusterTask task, ITaskNetworks networks, int port, CancellationToken cancellationToken)
     {
-        TaskRecord record = IsRunning ? _record! : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} is not running");
+        TaskRecord record = IsRunning
+            ? _record!
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {TaskId} is not running");
         TaskNamespace? network = await networks.CreateNamespaceAsync(task, cancellationToken);
         var connector = new LoopbackConnector(record, _processes, network, port);
         return await Task.Run(() => connector.ConnectAsync(cancellationToken), cancellationToken);

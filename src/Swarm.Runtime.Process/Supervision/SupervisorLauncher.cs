@@ -48,7 +48,10 @@ internal static class SupervisorLauncher
         bool isHidden = plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User);
         if (isHidden)
         {
-            files.Add(SupervisorScript.WorkDescriptor, LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY));
+            files.Add(
+                SupervisorScript.WorkDescriptor,
+                LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY)
+            );
         }
 
         TaskCgroup? cgroup = record.Cgroup is null ? null : new TaskCgroup(record.Cgroup);

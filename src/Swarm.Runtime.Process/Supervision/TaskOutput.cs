@@ -29,7 +29,10 @@ internal sealed class TaskOutput : IDisposable
         _stdout = new RawOutput(directory.RawStdout, LogStream.Stdout, log, services.Options, services.Time) { IsRetained = isRetained };
         try
         {
-            _stderr = new RawOutput(directory.RawStderr, LogStream.Stderr, log, services.Options, services.Time) { IsRetained = isRetained };
+            _stderr = new RawOutput(directory.RawStderr, LogStream.Stderr, log, services.Options, services.Time)
+            {
+                IsRetained = isRetained,
+            };
         }
         catch
         {

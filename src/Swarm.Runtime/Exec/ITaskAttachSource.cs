@@ -17,5 +17,9 @@ public interface ITaskAttachSource
     /// <returns>
     /// The output, in chunks of up to 32 KiB. It completes after the program exits, and throws if some of the output is unavailable.
     /// </returns>
-    Task<IAsyncEnumerable<ExecChunk>> AttachAsync(ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default);
+    Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    );
 }

@@ -16,7 +16,12 @@ public interface ITaskCommandSource
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The command, which the caller disposes.</returns>
     /// <exception cref="TaskControllerException">The task is not running, or the program cannot start.</exception>
-    Task<ITaskCommand> StartCommandAsync(ExecStart start, ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default);
+    Task<ITaskCommand> StartCommandAsync(
+        ExecStart start,
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Finds a command that an earlier controller of this task started. It may have exited since.</summary>
     /// <param name="id">The command's <see cref="ITaskCommand.Id"/>.</param>

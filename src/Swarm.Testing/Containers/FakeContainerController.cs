@@ -39,14 +39,23 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     private FakeFileSystem FileSystem =>
         Container?.FileSystem ?? throw new SwarmException(SwarmErrorCode.NotFound, $"task {Definition.Id} has no container");
 
-    public Task<IAsyncEnumerable<ExecChunk>> AttachAsync(ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default)
+    public Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    )
     {
         _input = input;
         _maxOutputBytes = maxOutputBytes;
         return Task.FromResult(ReadMainOutputAsync(PreparedContainer, cancellationToken));
     }
 
-    public async Task<ITaskCommand> StartCommandAsync(ExecStart start, ReadOnlyMemory<byte> input, long maxOutputBytes, CancellationToken cancellationToken = default)
+    public async Task<ITaskCommand> StartCommandAsync(
+        ExecStart start,
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    )
     {
         FakeProcess? process = null;
         await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input, maxOutputBytes), cancellationToken);
@@ -55,7 +64,9 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default)
     {
-        FakeProcess? process = int.TryParse(id, CultureInfo.InvariantCulture, out int index) ? Container?.Processes.ElementAtOrDefault(index) : null;
+        FakeProcess? process = int.TryParse(id, CultureInfo.InvariantCulture, out int index)
+            ? Container?.Processes.ElementAtOrDefault(index)
+            : null;
         return Task.FromResult<ITaskCommand?>(
             process is null or { Exit.Code: TaskExitException.UnknownExitCode } ? null : new Command(process, !engine.LosesCommandOutput)
         );
@@ -82,7 +93,10 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
     }
 
-    public async IAsyncEnumerable<TaskFile> ReadFilesAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<TaskFile> ReadFilesAsync(
+        string path,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         foreach (TaskFile file in FileSystem.Read(path))
         {
@@ -91,9 +105,13 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
     }
 
-    public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
-        FakeProcess? main = options.Follow && Container is { } container ? await container.WaitForStartAsync(cancellationToken) : Container?.MainProcess;
+        FakeProcess? main =
+            options.Follow && Container is { } container ? await container.WaitForStartAsync(cancellationToken) : Container?.MainProcess;
         if (main is not null)
         {
             await foreach (TaskLogLine line in main.Output.ReadLogsAsync(options, cancellationToken))
@@ -105,11 +123,15 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskMeasurement?>(
-            Container?.MainProcess is { Exit: null } main ? new TaskMeasurement { MemoryBytes = main.Files.Values.Sum(static file => file.LongLength) } : null
+            Container?.MainProcess is { Exit: null } main
+                ? new TaskMeasurement { MemoryBytes = main.Files.Values.Sum(static file => file.LongLength) }
+                : null
         );
 
     public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult(Container?.MainProcess is { } main ? new ContainerStatus { ContainerId = Definition.Id, ExitCode = main.Exit?.Code ?? 0 } : null);
+        Task.FromResult(
+            Container?.MainProcess is { } main ? new ContainerStatus { ContainerId = Definition.Id, ExitCode = main.Exit?.Code ?? 0 } : null
+        );
 
     protected override Task OnPrepareAsync(CancellationToken stop) => CallEngineAsync(CreateContainer, stop);
 
@@ -134,11 +156,15 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
     }
 
-    protected override Task OnShutdownAsync(CancellationToken stop) => CallEngineAsync(() => Container?.Stop(FakeProcess.KilledExitCode), stop);
+    protected override Task OnShutdownAsync(CancellationToken stop) =>
+        CallEngineAsync(() => Container?.Stop(FakeProcess.KilledExitCode), stop);
 
     protected override Task OnRemoveAsync(CancellationToken stop) => CallEngineAsync(() => engine.Remove(Definition.Id), stop);
 
-    private static async IAsyncEnumerable<ExecChunk> ReadMainOutputAsync(FakeContainer container, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<ExecChunk> ReadMainOutputAsync(
+        FakeContainer container,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         if (await container.WaitForStartAsync(cancellationToken) is { } main)
         {
@@ -188,7 +214,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             }
         }
 
-        public async Task<int> WaitAsync(CancellationToken cancellationToken = default) => (await process.WaitAsync(cancellationToken)).Code;
+        public async Task<int> WaitAsync(CancellationToken cancellationToken = default) =>
+            (await process.WaitAsync(cancellationToken)).Code;
 
         public Task KillAsync(CancellationToken cancellationToken = default)
         {

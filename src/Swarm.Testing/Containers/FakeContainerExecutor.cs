@@ -33,6 +33,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     {
         NodeDescription description = await base.DescribeAsync(cancellationToken);
         description.Resources = new Resources { NanoCpus = NanoCpus, MemoryBytes = MemoryBytes };
+        description.Engine.EngineVersion = "fake";
         foreach (string capability in Capabilities)
         {
             description.Engine.Labels[NodeCapabilities.Label(capability)] = "true";

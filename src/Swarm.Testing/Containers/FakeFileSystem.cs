@@ -24,7 +24,12 @@ internal sealed class FakeFileSystem(string workingDirectory)
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot write '{file.Path}' because its parent is not a directory");
         }
 
-        _metadata[path] = new TaskFile(path) { Kind = file.Kind, Mode = file.Mode, ModifiedAt = file.ModifiedAt };
+        _metadata[path] = new TaskFile(path)
+        {
+            Kind = file.Kind,
+            Mode = file.Mode,
+            ModifiedAt = file.ModifiedAt,
+        };
         if (file.Kind == TaskFileKind.File)
         {
             // As on a real disk, an interrupted transfer leaves an incomplete file.
@@ -53,7 +58,8 @@ internal sealed class FakeFileSystem(string workingDirectory)
             : throw new SwarmException(SwarmErrorCode.NotFound, $"'{path}' does not exist in the container");
     }
 
-    private static IEnumerable<string> GetParents(string path) => Enumerable.Range(0, path.Length).Where(at => path[at] == '/').Select(at => path[..at]);
+    private static IEnumerable<string> GetParents(string path) =>
+        Enumerable.Range(0, path.Length).Where(at => path[at] == '/').Select(at => path[..at]);
 
     /// <summary>Gets the absolute path without a trailing slash, so the root is empty.</summary>
     private string Resolve(string path)
@@ -81,6 +87,12 @@ internal sealed class FakeFileSystem(string workingDirectory)
         }
 
         metadata ??= new TaskFile(path);
-        return new TaskFile(name) { Content = new MemoryStream(content), Length = content.Length, Mode = metadata.Mode, ModifiedAt = metadata.ModifiedAt };
+        return new TaskFile(name)
+        {
+            Content = new MemoryStream(content),
+            Length = content.Length,
+            Mode = metadata.Mode,
+            ModifiedAt = metadata.ModifiedAt,
+        };
     }
 }

@@ -52,7 +52,10 @@ internal sealed class FakeOutput(TimeProvider time, long maxBytes)
         }
     }
 
-    public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         int next = _monitor.Read(() => _writes.Count);
         IEnumerable<TaskLogLine> stored = Enumerable.Range(0, next).SelectMany(index => GetLines(index, options));

@@ -21,7 +21,13 @@ public sealed class FakeProcess
     private readonly long _started;
     private bool _hasAwaited;
 
-    internal FakeProcess(FakeContainer container, IReadOnlyList<string> command, IEnumerable<string> variables, ReadOnlyMemory<byte> input, long maxOutputBytes)
+    internal FakeProcess(
+        FakeContainer container,
+        IReadOnlyList<string> command,
+        IEnumerable<string> variables,
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes
+    )
     {
         var environment = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (string variable in variables)

@@ -32,7 +32,7 @@ public sealed class ClusterScenarioOptions
     /// <value>Default: 5 min.</value>
     public TimeSpan MaxClockOffset { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The maximum simulated time from the end of the faults to convergence.</summary>
+    /// <summary>The maximum simulated time from the end of the faults to convergence, not counting a quarantine of replicas.</summary>
     /// <value>Default: 5 min.</value>
     public TimeSpan ConvergeTimeout { get; set; } = TimeSpan.FromMinutes(5);
 }

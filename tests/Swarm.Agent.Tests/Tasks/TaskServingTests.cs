@@ -156,7 +156,16 @@ public sealed class TaskServingTests
     }
 
     private static TaskRequest Command(string id, string program) =>
-        new() { StartCommand = new() { Id = id, Program = new() { Command = { program } }, Timeout = new Duration { Seconds = 30 }, MaxOutputBytes = 100_000 } };
+        new()
+        {
+            StartCommand = new()
+            {
+                Id = id,
+                Program = new() { Command = { program } },
+                Timeout = new Duration { Seconds = 30 },
+                MaxOutputBytes = 100_000,
+            },
+        };
 
     private Task<int> EchoAsync(FakeProcess process)
     {
@@ -225,7 +234,12 @@ public sealed class TaskServingTests
         TaskExit? exit = null;
         Run(async () =>
         {
-            await using TaskChannel channel = await OpenAsync(new() { ReadOutput = new() { CommandId = command, OutputOffset = offset } });
+            await using TaskChannel channel = await OpenAsync(
+                new()
+                {
+                    ReadOutput = new() { CommandId = command, OutputOffset = offset },
+                }
+            );
             while (await channel.ReadAsync(None) is { } frame)
             {
                 text.Append(frame.Data.ToStringUtf8());
@@ -270,15 +284,41 @@ public sealed class TaskServingTests
 
         public Task CompleteAsync() => Task.CompletedTask;
 
-        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) =>
-            new((IClientStreamWriter<TIn>)(object)this, (IAsyncStreamReader<TOut>)(object)incoming, Task.FromResult(Metadata.Empty), static () => Status.DefaultSuccess, static () => Metadata.Empty, () => outgoing.End(StatusCode.OK));
+        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options
+        ) =>
+            new(
+                (IClientStreamWriter<TIn>)(object)this,
+                (IAsyncStreamReader<TOut>)(object)incoming,
+                Task.FromResult(Metadata.Empty),
+                static () => Status.DefaultSuccess,
+                static () => Metadata.Empty,
+                () => outgoing.End(StatusCode.OK)
+            );
 
-        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) => throw new NotSupportedException();
+        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options
+        ) => throw new NotSupportedException();
 
-        public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) => throw new NotSupportedException();
+        public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options,
+            TIn request
+        ) => throw new NotSupportedException();
 
-        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) => throw new NotSupportedException();
+        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options,
+            TIn request
+        ) => throw new NotSupportedException();
 
-        public override TOut BlockingUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) => throw new NotSupportedException();
+        public override TOut BlockingUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
+            throw new NotSupportedException();
     }
 }

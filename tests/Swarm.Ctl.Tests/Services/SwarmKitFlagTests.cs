@@ -200,6 +200,7 @@ public sealed class SwarmKitFlagTests
             "--constraint",
             "--constraint-add",
             "--group",
+            "--device",
             "--dns",
             "--dns-option",
             "--dns-search",

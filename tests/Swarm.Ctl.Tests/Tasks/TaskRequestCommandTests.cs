@@ -141,6 +141,7 @@ public sealed class TaskRequestCommandTests
             await manager.PutAsync(TestObjects.Task(id, TestObjects.Service()).WithServiceAnnotations(new Annotations { Name = "web" }));
         }
 
+        manager.Time.IsPaused = true;
         return manager;
     }
 }

@@ -52,7 +52,11 @@ internal sealed class IsolationLab : IAsyncDisposable
         _engine = await PrivateEngine.StartAsync(cancellationToken: Cancel);
         _owned.Push(_engine);
         using NetworkNamespace outside = NetworkNamespace.Create();
-        string[][] servers = [["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", _home], ["python3", "-c", Resolver]];
+        string[][] servers =
+        [
+            ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", _home],
+            ["python3", "-c", Resolver],
+        ];
         foreach (string[] server in servers)
         {
             NodeProcess process = NodeProcess.StartProgram(start => outside.Run(start), server[0], [], server[1..]);

@@ -73,7 +73,14 @@ internal sealed class ApplicationProcess : LabApplication
         NodeProcess? process = _isReady ? _process : null;
         try
         {
-            var request = new { id, SandboxLab.Image, script, _lab.Shared, input };
+            var request = new
+            {
+                id,
+                SandboxLab.Image,
+                script,
+                _lab.Shared,
+                input,
+            };
             using HttpResponseMessage response = await _http.PostAsJsonAsync(new Uri($"http://{WebAddress}/run"), request);
             if (!response.IsSuccessStatusCode)
             {

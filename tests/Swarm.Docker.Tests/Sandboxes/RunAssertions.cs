@@ -18,7 +18,10 @@ internal static class RunAssertions
 
     public static RunResult ExpectExit(this RunResult result, int code, string output = "") =>
         result.Expect(
-            r => r is { Outcome: RunOutcome.Exited, StandardOutput.IsTruncated: false } && r.ExitCode == code && r.StandardOutput.Text == output,
+            r =>
+                r is { Outcome: RunOutcome.Exited, StandardOutput.IsTruncated: false }
+                && r.ExitCode == code
+                && r.StandardOutput.Text == output,
             $"exit code {code} and output '{Excerpt(output)}'"
         );
 

@@ -17,78 +17,92 @@ public sealed class SandboxBadInputTests
 
     [Fact]
     public Task Run_MissingImageOrProgram_FailsToStartAndNamesIt() =>
-        WithBystanderAsync(static async (_, app) =>
-        {
-            SandboxBuilder[] runs = [Sandbox.Image("127.0.0.1:1/no-such-thing"), Sandbox.Image(Image).Command("/no-such-thing")];
-            foreach (SandboxBuilder run in runs)
+        WithBystanderAsync(
+            static async (_, app) =>
             {
-                RunResult result = await app.Client.RunAsync(run);
-                result.Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "no-such-thing"));
+                SandboxBuilder[] runs = [Sandbox.Image("127.0.0.1:1/no-such-thing"), Sandbox.Image(Image).Command("/no-such-thing")];
+                foreach (SandboxBuilder run in runs)
+                {
+                    RunResult result = await app.Client.RunAsync(run);
+                    result.Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "no-such-thing"));
+                }
             }
-        });
+        );
 
     [Fact]
     public Task Run_ExitCode137_TellsTimeoutOutOfMemoryAndExitApart() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            RunResult slow = await app.Client.RunAsync(lab.Shell("trap '' TERM; printf partial; sleep 3600").Timeout(ShortTimeout));
-            RunResult greedy = await app.Client.RunAsync(lab.Shell("exec dd if=/dev/zero of=/dev/null bs=256M count=1").Limit(memory: "32m"));
-            RunResult plain = await app.Client.RunAsync(lab.Shell("exit 137"));
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                RunResult slow = await app.Client.RunAsync(lab.Shell("trap '' TERM; printf partial; sleep 3600").Timeout(ShortTimeout));
+                RunResult greedy = await app.Client.RunAsync(
+                    lab.Shell("exec dd if=/dev/zero of=/dev/null bs=256M count=1").Limit(memory: "32m")
+                );
+                RunResult plain = await app.Client.RunAsync(lab.Shell("exit 137"));
 
-            slow.Expect(static r => r is { Outcome: RunOutcome.TimedOut, StandardOutput.Text: "partial" });
-            greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
-            plain.ExpectExit(137);
-        });
+                slow.Expect(static r => r is { Outcome: RunOutcome.TimedOut, StandardOutput.Text: "partial" });
+                greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
+                plain.ExpectExit(137);
+            }
+        );
 
     [Fact]
     public Task ForkBomb_InARunOrACommand_HitsTheLimitAndIsKilled() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            RunResult run = await app.Client.RunAsync(lab.Shell(ForkBomb).Timeout(ShortTimeout));
-            run.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                RunResult run = await app.Client.RunAsync(lab.Shell(ForkBomb).Timeout(ShortTimeout));
+                run.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
 
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("bomb", Sandbox.Image(Image));
-            RunResult command = await sandbox.ExecAsync(["sh", "-c", ForkBomb], new() { Timeout = ShortTimeout });
-            command.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
-            (await sandbox.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !Has(r.StandardOutput.Text, "sleep 3600"));
-            await sandbox.RemoveAsync();
-        });
+                Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("bomb", Sandbox.Image(Image));
+                RunResult command = await sandbox.ExecAsync(["sh", "-c", ForkBomb], new() { Timeout = ShortTimeout });
+                command.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
+                (await sandbox.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !Has(r.StandardOutput.Text, "sleep 3600"));
+                await sandbox.RemoveAsync();
+            }
+        );
 
     [Fact]
     public Task Run_EndlessOutput_KeepsTheBeginningAndFlagsIt() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            const int Limit = 100_000;
-            byte[] expected = [.. "first"u8, .. new byte[Limit - 5]];
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                const int Limit = 100_000;
+                byte[] expected = [.. "first"u8, .. new byte[Limit - 5]];
 
-            RunResult result = await app.Client.RunAsync(lab.Shell("printf first; cat /dev/zero").MaxOutput(Limit).Timeout(ShortTimeout));
+                RunResult result = await app.Client.RunAsync(
+                    lab.Shell("printf first; cat /dev/zero").MaxOutput(Limit).Timeout(ShortTimeout)
+                );
 
-            result.Expect(static r => r is { Outcome: RunOutcome.TimedOut, StandardOutput.IsTruncated: true });
-            result.Expect(r => r.StandardOutput.Bytes.Span.SequenceEqual(expected));
-        });
+                result.Expect(static r => r is { Outcome: RunOutcome.TimedOut, StandardOutput.IsTruncated: true });
+                result.Expect(r => r.StandardOutput.Bytes.Span.SequenceEqual(expected));
+            }
+        );
 
     [Fact]
     public Task Run_StalledReader_BlocksNothingAndLosesNothing() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            byte[] expected = Encoding.ASCII.GetBytes(string.Join('\n', Enumerable.Range(1, 1_000_000)) + "\n");
-            var pipe = new Pipe();
-            Task<RunResult> run = app.Client.RunAsync(
-                lab.Shell("seq 1000000; echo >>/shared/done"),
-                new RunOptions { StandardOutput = pipe.Writer.AsStream() }
-            );
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                byte[] expected = Encoding.ASCII.GetBytes(string.Join('\n', Enumerable.Range(1, 1_000_000)) + "\n");
+                var pipe = new Pipe();
+                Task<RunResult> run = app.Client.RunAsync(
+                    lab.Shell("seq 1000000; echo >>/shared/done"),
+                    new RunOptions { StandardOutput = pipe.Writer.AsStream() }
+                );
 
-            await Eventually.TrueAsync(() => lab.CountMarks("done") > 0 || run.IsCompleted);
-            (await app.Client.RunAsync(lab.Shell("printf 42"))).ExpectExit(0, "42");
-            bool wasStalled = !run.IsCompleted;
-            using var streamed = new MemoryStream();
-            Task reading = pipe.Reader.CopyToAsync(streamed);
+                await Eventually.TrueAsync(() => lab.CountMarks("done") > 0 || run.IsCompleted);
+                (await app.Client.RunAsync(lab.Shell("printf 42"))).ExpectExit(0, "42");
+                bool wasStalled = !run.IsCompleted;
+                using var streamed = new MemoryStream();
+                Task reading = pipe.Reader.CopyToAsync(streamed);
 
-            (await run).Expect(r => wasStalled && r.IsSuccess && r.StandardOutput.IsExactly(expected));
-            await pipe.Writer.CompleteAsync();
-            await reading;
-            Assert.Equal(expected, streamed.ToArray());
-        });
+                (await run).Expect(r => wasStalled && r.IsSuccess && r.StandardOutput.IsExactly(expected));
+                await pipe.Writer.CompleteAsync();
+                await reading;
+                Assert.Equal(expected, streamed.ToArray());
+            }
+        );
 
     [Fact]
     public Task Run_FullEngineDisk_SaysSoAndFreesTheSpace() =>
@@ -114,58 +128,62 @@ public sealed class SandboxBadInputTests
 
     [Fact]
     public Task Run_GibibyteFileInAndOut_UsesBoundedMemory() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            const int Size = 1 << 30;
-            await using (FileStream file = File.Create(lab.PathOf("large")))
+        WithBystanderAsync(
+            static async (lab, app) =>
             {
-                file.SetLength(Size);
-                for (int offset = 0; offset < Size; offset += 1_000_000)
+                const int Size = 1 << 30;
+                await using (FileStream file = File.Create(lab.PathOf("large")))
                 {
-                    file.Position = offset;
-                    await file.WriteAsync(RandomBytes(100, seed: offset));
+                    file.SetLength(Size);
+                    for (int offset = 0; offset < Size; offset += 1_000_000)
+                    {
+                        file.Position = offset;
+                        await file.WriteAsync(RandomBytes(100, seed: offset));
+                    }
                 }
+
+                // This process is both the client and the node.
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+                long before = Environment.WorkingSet;
+                long growth = 0;
+                Task<RunResult> run = app.Client.RunAsync(
+                    lab.Shell("mv /in /out").Copy(lab.PathOf("large"), "/in").Collect("/out"),
+                    new RunOptions { OutputDirectory = lab.PathOf("collected"), MaxCollectedBytes = Size }
+                );
+                await Eventually.TrueAsync("the run has completed", () =>
+                {
+                    growth = Math.Max(growth, Environment.WorkingSet - before);
+                    return Task.FromResult(run.IsCompleted);
+                });
+
+                (await run).ExpectExit(0).Expect(static r => r.SkippedFiles.Count == 0);
+                (await Tool.RunProgramAsync("cmp", null, lab.PathOf("large"), lab.PathOf("collected/out"))).Succeeded();
+                Assert.True(growth < Size / 2, $"The working set grew by {growth >> 20} MiB");
             }
-
-            // This process is both the client and the node.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            long before = Environment.WorkingSet;
-            long growth = 0;
-            Task<RunResult> run = app.Client.RunAsync(
-                lab.Shell("mv /in /out").Copy(lab.PathOf("large"), "/in").Collect("/out"),
-                new RunOptions { OutputDirectory = lab.PathOf("collected"), MaxCollectedBytes = Size }
-            );
-            await Eventually.TrueAsync("the run has completed", () =>
-            {
-                growth = Math.Max(growth, Environment.WorkingSet - before);
-                return Task.FromResult(run.IsCompleted);
-            });
-
-            (await run).ExpectExit(0).Expect(static r => r.SkippedFiles.Count == 0);
-            (await Tool.RunProgramAsync("cmp", null, lab.PathOf("large"), lab.PathOf("collected/out"))).Succeeded();
-            Assert.True(growth < Size / 2, $"The working set grew by {growth >> 20} MiB");
-        });
+        );
 
     [Fact]
     public Task Collect_LinksAndSpecialFiles_AreSkippedWithAReason() =>
-        WithBystanderAsync(static async (lab, app) =>
-        {
-            const string Script = """
-                mkdir /out && cd /out && printf ok >..file && mkfifo fifo && truncate -s 100G /sparse &&
-                ln -s /etc/passwd absolute && ln -s ../../.. up && ln -s loop loop && ln -s /etc /link
-                """;
-            string[] skipped = ["/link", "/missing", "/out/absolute", "/out/fifo", "/out/loop", "/out/up", "/sparse"];
-            string directory = lab.PathOf("collected");
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                const string Script = """
+                    mkdir /out && cd /out && printf ok >..file && mkfifo fifo && truncate -s 100G /sparse &&
+                    ln -s /etc/passwd absolute && ln -s ../../.. up && ln -s loop loop && ln -s /etc /link
+                    """;
+                string[] skipped = ["/link", "/missing", "/out/absolute", "/out/fifo", "/out/loop", "/out/up", "/sparse"];
+                string directory = lab.PathOf("collected");
 
-            RunResult result = await app.Client.RunAsync(
-                lab.Shell(Script).Collect("/out").Collect("/link").Collect("/missing").Collect("/sparse"),
-                new RunOptions { OutputDirectory = directory }
-            );
+                RunResult result = await app.Client.RunAsync(
+                    lab.Shell(Script).Collect("/out").Collect("/link").Collect("/missing").Collect("/sparse"),
+                    new RunOptions { OutputDirectory = directory }
+                );
 
-            result.ExpectExit(0).Expect(r => r.SkippedFiles.Keys.Order(StringComparer.Ordinal).SequenceEqual(skipped));
-            Assert.Equal($"{directory}/out", Assert.Single(Directory.GetFileSystemEntries(directory)));
-            Assert.Equal("ok", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries($"{directory}/out"))));
-        });
+                result.ExpectExit(0).Expect(r => r.SkippedFiles.Keys.Order(StringComparer.Ordinal).SequenceEqual(skipped));
+                Assert.Equal($"{directory}/out", Assert.Single(Directory.GetFileSystemEntries(directory)));
+                Assert.Equal("ok", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries($"{directory}/out"))));
+            }
+        );
 
     private static bool Has(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
 

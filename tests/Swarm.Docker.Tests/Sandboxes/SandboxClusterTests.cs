@@ -70,8 +70,13 @@ public sealed class SandboxClusterTests
                     // These two are certain to lose their caller while running. The others are hit at arbitrary points.
                     int number = 1000 + (2 * round);
                     string gate = $"killed-{round}";
-                    Task held = Task.WhenAll(load.RunAsync(number, hasId: true, victim, gate), load.RunAsync(number + 1, hasId: false, victim, gate));
-                    await Eventually.TrueAsync(() => held.IsCompleted || (load.CountStarts(number) > 0 && load.CountStarts(number + 1) > 0));
+                    Task held = Task.WhenAll(
+                        load.RunAsync(number, hasId: true, victim, gate),
+                        load.RunAsync(number + 1, hasId: false, victim, gate)
+                    );
+                    await Eventually.TrueAsync(() =>
+                        held.IsCompleted || (load.CountStarts(number) > 0 && load.CountStarts(number + 1) > 0)
+                    );
                     await hosts[victim].KillAsync();
                     lab.Mark(gate);
                     await FindLeaderAsync(hosts);
@@ -120,7 +125,9 @@ public sealed class SandboxClusterTests
                 using ClientWebSocket late = CreateSocket();
                 await late.ConnectAsync(address, CancellationToken.None);
                 await Task.WhenAll(sockets.Append(late).Select(EchoAsync));
-                await Task.WhenAll(sockets.Select(static s => s.CloseAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None)));
+                await Task.WhenAll(
+                    sockets.Select(static s => s.CloseAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None))
+                );
             }
             catch (WebSocketException e)
             {
@@ -191,7 +198,7 @@ public sealed class SandboxClusterTests
     {
         private readonly ConcurrentDictionary<int, (bool HasId, string? Gate, bool IsAbandoned)> _runs = new();
         private readonly ConcurrentDictionary<int, string> _problems = new();
-        private readonly ConcurrentDictionary<int, bool> _retried = new();
+        private readonly ConcurrentDictionary<int, bool> _interrupted = new();
 
         public long CountStarts(int number) => lab.CountMarks($"run-{number}");
 
@@ -207,17 +214,12 @@ public sealed class SandboxClusterTests
                 result = await host.RunAsync(hasId ? IdOf(number) : null, script, input);
             } while (result is null && hasId);
 
-            // A node that is killed just before a start cannot reopen stdin, so it reports that the program never ran. Retry once with a
-            // new ID: if the report was wrong, the count of starts exposes it.
-            if (
-                result is { Outcome: RunOutcome.FailedToStart }
-                && result.Message.Contains("standard input", StringComparison.Ordinal)
-                && _retried.TryAdd(number, true)
-            )
-            {
-                await RunAsync(number, hasId, caller, gate);
-                return;
-            }
+// Docker cannot resume standard input, so a node that is killed while writing it reports the run as lost.
+if (result is { Outcome: RunOutcome.NodeLost } && result.Message.Contains("all of its input", StringComparison.Ordinal))
+{
+_interrupted.TryAdd(number, true);
+result = null;
+}
 
             _runs[number] = (hasId, gate, result is null);
             if (result is not null && !IsExact(result, number % 5, input))
@@ -236,10 +238,7 @@ public sealed class SandboxClusterTests
                 }
 
                 await hosts[0].Client.Sandboxes.RemoveAsync(IdOf(run.Key), token);
-                if (_retried.ContainsKey(run.Key))
-                {
-                    await hosts[0].Client.Sandboxes.RemoveAsync($"run-{run.Key}", token);
-                }
+                
             });
 
         public void Verify()
@@ -252,11 +251,15 @@ public sealed class SandboxClusterTests
                 orderby run.Key
                 select $"run-{run.Key} (has an ID: {run.Value.HasId}) started {starts} times; {_problems.GetValueOrDefault(run.Key)}",
             ];
-            Assert.True(problems.Length == 0, $"{problems.Length} of {_runs.Count} runs are wrong:\n{string.Join('\n', problems.Take(20))}");
-            File.WriteAllLines(KeptLogs.PathOf("interrupted-starts"), _retried.Keys.Select(static number => $"run-{number}"));
+            Assert.True(
+                problems.Length == 0,
+                $"{problems.Length} of {_runs.Count} runs are wrong:\n{string.Join('\n', problems.Take(20))}"
+            );
+            Assert.InRange(_interrupted.Count, 0, _runs.Count / 50);
+File.WriteAllLines(KeptLogs.PathOf("interrupted-starts"), _interrupted.Keys.Select(static number => $"run-{number}"));
         }
 
-        private string IdOf(int number) => _retried.ContainsKey(number) ? $"retry-{number}" : $"run-{number}";
+        private static string IdOf(int number) => $"run-{number}";
 
         private static bool IsExact(RunResult result, int code, byte[] input) =>
             result.Outcome == RunOutcome.Exited

@@ -85,12 +85,17 @@ public sealed class SandboxOnEngineTests
             lab.Mark("command.go");
             lab.Mark("exits-later.go");
             RunResult resumed = await same.ExecAsync(command, new() { Id = "command" });
-            resumed.Expect(static r => r is { Outcome: RunOutcome.Exited, ExitCode: 7, StandardOutput: { Text: "before", IsTruncated: true } });
+            resumed.Expect(static r =>
+                r is { Outcome: RunOutcome.Exited, ExitCode: 7, StandardOutput: { Text: "before", IsTruncated: true } }
+            );
             Assert.Equal(1, lab.CountMarks("command"));
             foreach (string id in runs)
             {
                 RunResult result = await app.Client.RunAsync(lab.Shell(Script(id)), new RunOptions { Id = id });
-                result.Expect(static r => r.ExitCode == 7 && r.StandardOutput.IsExactly([.. "before"u8, 0xff, .. "after"u8]), $"all output of {id}");
+                result.Expect(
+                    static r => r.ExitCode == 7 && r.StandardOutput.IsExactly([.. "before"u8, 0xff, .. "after"u8]),
+                    $"all output of {id}"
+                );
                 Assert.Equal(1, lab.CountMarks(id));
                 await app.Client.Sandboxes.RemoveAsync(id);
             }
@@ -140,7 +145,9 @@ public sealed class SandboxOnEngineTests
             Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, 512 << 20);
 
             lab.Mark("go");
-            await Eventually.TrueAsync("it has stopped", async () => (await swarm.Sandboxes.FindAsync("alice"))?.State == SandboxState.Stopped);
+            await Eventually.TrueAsync("it has stopped", async () =>
+                (await swarm.Sandboxes.FindAsync("alice"))?.State == SandboxState.Stopped
+            );
 
             Assert.Equal("hello\n", (await sandbox.ReadLogsAsync().SingleAsync()).Data.ToStringUtf8());
             await Assert.ThrowsAsync<SandboxStoppedException>(() => swarm.Sandboxes.GetOrCreateAsync("alice", spec));

@@ -14,7 +14,13 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
 {
     private readonly FakeTimeProvider _time = new();
     private readonly HttpClient _http = new(
-        new SocketsHttpHandler { UseCookies = false, AllowAutoRedirect = false, UseProxy = false, MaxResponseDrainSize = 0 }
+        new SocketsHttpHandler
+        {
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            UseProxy = false,
+            MaxResponseDrainSize = 0,
+        }
     )
     {
         Timeout = TestLimits.Hang,

@@ -26,5 +26,6 @@ internal static class RunAssert
         Assert.True(error.Code == code, $"Expected {code}, but got {error.Code}: {error}");
     }
 
-    public static void Stopped(RunOutcome outcome, Action call) => Assert.Equal(outcome, Assert.Throws<SandboxStoppedException>(call).Outcome);
+    public static void Stopped(RunOutcome outcome, Action call) =>
+        Assert.Equal(outcome, Assert.Throws<SandboxStoppedException>(call).Outcome);
 }

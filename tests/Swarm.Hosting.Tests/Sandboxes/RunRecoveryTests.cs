@@ -166,7 +166,9 @@ public sealed class RunRecoveryTests
 
         Assert.True(world.Call(static c => c.Sandboxes.RemoveAsync("a")));
         RunAssert.Is(RunOutcome.Canceled, world.Await(removed), "before");
-        world.Call(c => c.Nodes.UpdateAsync(world.Worker.Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain));
+        world.Call(c =>
+            c.Nodes.UpdateAsync(world.Worker.Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain)
+        );
         RunAssert.Is(RunOutcome.Canceled, world.Await(drained), "before");
 
         world.AssertCleansUp();
@@ -180,7 +182,9 @@ public sealed class RunRecoveryTests
         Task<RunResult> run = world.Begin(static c => c.RunAsync(Sleep.Collect("/out")));
         world.RunFor(1);
 
-        world.Call(c => c.Nodes.UpdateAsync(world.Worker.Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain));
+        world.Call(c =>
+            c.Nodes.UpdateAsync(world.Worker.Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain)
+        );
 
         RunAssert.Is(RunOutcome.Canceled, world.Await(run), "");
         Assert.Empty(world.Started);

@@ -138,7 +138,9 @@ public sealed class RunResultTests
         var progress = new Messages();
         world.Worker.Engine.Latency = Seconds(10);
 
-        Task<RunResult> run = world.Begin(c => c.RunAsync(Box.Command("sleep", "1").Timeout(Seconds(2)), new RunOptions { Progress = progress }));
+        Task<RunResult> run = world.Begin(c =>
+            c.RunAsync(Box.Command("sleep", "1").Timeout(Seconds(2)), new RunOptions { Progress = progress })
+        );
         world.RunFor(5);
         world.Worker.Engine.Latency = TimeSpan.Zero;
 
@@ -175,7 +177,10 @@ public sealed class RunResultTests
 
         RunResult result = world.Run(Box.Command(yes).Timeout(Seconds(2)));
 
-        Assert.Equal((RunOutcome.TimedOut, 16 << 20, true), (result.Outcome, result.StandardOutput.Bytes.Length, result.StandardOutput.IsTruncated));
+        Assert.Equal(
+            (RunOutcome.TimedOut, 16 << 20, true),
+            (result.Outcome, result.StandardOutput.Bytes.Length, result.StandardOutput.IsTruncated)
+        );
         world.AssertCleansUp();
     }
 
@@ -210,7 +215,9 @@ public sealed class RunResultTests
         });
         long sent = world.Network.Sent;
 
-        RunResult result = world.Run(hostile.Collect("/large").Collect("/missing").Collect("/escape").Collect("/out/link/x").Collect("/out"));
+        RunResult result = world.Run(
+            hostile.Collect("/large").Collect("/missing").Collect("/escape").Collect("/out/link/x").Collect("/out")
+        );
 
         Assert.True(result.IsSuccess);
         Assert.Equal("/out/good", Assert.Single(result.Files).Key);
@@ -295,7 +302,9 @@ public sealed class RunResultTests
     {
         using var world = Create();
         Sandbox lab = world.Open(Box);
-        world.Call(c => c.Clusters.UpdateAsync(world.State.All<Cluster>().Single().Id, spec => spec.Annotations.Labels[WorkerClients.Label] = access));
+        world.Call(c =>
+            c.Clusters.UpdateAsync(world.State.All<Cluster>().Single().Id, spec => spec.Annotations.Labels[WorkerClients.Label] = access)
+        );
 
         RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Run(Box.Command("cat"), host: world.Worker));
         RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Call(static c => c.Sandboxes.RemoveAsync("alice"), world.Worker));

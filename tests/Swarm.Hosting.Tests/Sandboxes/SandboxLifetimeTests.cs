@@ -153,7 +153,10 @@ public sealed class SandboxLifetimeTests
         string[] warm = [.. world.Started.Select(static process => process.Container.Definition.Id)];
         Assert.Empty(world.List());
 
-        Task<Sandbox>[] claims = [.. Enumerable.Range(0, 10).Select(i => world.Begin(c => c.Sandboxes.ClaimAsync("pool", $"user-{i % 5}")))];
+        Task<Sandbox>[] claims =
+        [
+            .. Enumerable.Range(0, 10).Select(i => world.Begin(c => c.Sandboxes.ClaimAsync("pool", $"user-{i % 5}"))),
+        ];
         string[] tasks = [.. claims.Select(claim => world.Await(claim).TaskId)];
         world.RunFor(5);
 
@@ -193,7 +196,8 @@ public sealed class SandboxLifetimeTests
         Assert.Equal("1", GetRunningVersions());
         RunAssert.Fails(SwarmErrorCode.NotFound, () => world.Call(static c => c.Sandboxes.ClaimAsync("pool", "bob")));
 
-        string GetRunningVersions() => string.Concat(world.Started.Where(static p => p.Exit is null).Select(static p => p.Environment["VERSION"]));
+        string GetRunningVersions() =>
+            string.Concat(world.Started.Where(static p => p.Exit is null).Select(static p => p.Environment["VERSION"]));
     }
 
     private static void Fill(SandboxWorld world, SandboxBuilder sandbox, int size)

@@ -72,7 +72,13 @@ public sealed class SandboxUseTests
     {
         using var world = Create();
         Sandbox lab = world.Open(Box.Env("A", "sandbox").Env("B", "sandbox"));
-        var options = new CommandOptions { Id = "a", Input = "12345"u8.ToArray(), MaxOutputBytes = 3, Environment = { ["B"] = "{{x}}=y" } };
+        var options = new CommandOptions
+        {
+            Id = "a",
+            Input = "12345"u8.ToArray(),
+            MaxOutputBytes = 3,
+            Environment = { ["B"] = "{{x}}=y" },
+        };
 
         RunResult result = world.Call(_ => lab.ExecAsync(["cat"], options));
 

@@ -15,7 +15,11 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     public const string Pool = "pool";
     public const int PoolSize = 2;
     public static readonly TimeSpan LostAfter = Seconds(60);
-    public static readonly SandboxBuilder Lab = Anywhere.Label("kind", "lab").ReadyOnPort(EchoPort).LostAfter(LostAfter).ExpireAfter(TimeSpan.FromHours(3));
+    public static readonly SandboxBuilder Lab = Anywhere
+        .Label("kind", "lab")
+        .ReadyOnPort(EchoPort)
+        .LostAfter(LostAfter)
+        .ExpireAfter(TimeSpan.FromHours(3));
 
     private static readonly TimeSpan Timeout = Seconds(8);
     private static readonly TimeSpan StartTimeout = Seconds(60);
@@ -75,7 +79,9 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     }
 
     public string? FindPending() =>
-        _operations.Find(o => o.CallsLeft > 0 || _attempts.Exists(a => a.Operation == o)) is { } pending ? Describe(pending, "has no result") : null;
+        _operations.Find(o => o.CallsLeft > 0 || _attempts.Exists(a => a.Operation == o)) is { } pending
+            ? Describe(pending, "has no result")
+            : null;
 
     /// <summary>Checks that enough work succeeded, that each sandbox is still there, and that the healed cluster runs new work.</summary>
     public void Finish()
@@ -156,11 +162,25 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
             );
         }
 
-        Sandbox lab = await (session.IsPooled ? client.Sandboxes.ClaimAsync(Pool, session.Id) : client.Sandboxes.GetOrCreateAsync(session.Id, Lab));
+        Sandbox lab = await (
+            session.IsPooled ? client.Sandboxes.ClaimAsync(Pool, session.Id) : client.Sandboxes.GetOrCreateAsync(session.Id, Lab)
+        );
         session.TaskId ??= lab.TaskId;
         Require(lab.TaskId == session.TaskId, operation, $"found task {lab.TaskId} in place of {session.TaskId}");
-        Require(!_sessions.Exists(other => other != session && other.TaskId == lab.TaskId), operation, $"shares task {lab.TaskId} with another ID");
-        return await lab.ExecAsync([operation.Program], new() { Id = operation.Id, Input = operation.Input, Timeout = Timeout });
+        Require(
+            !_sessions.Exists(other => other != session && other.TaskId == lab.TaskId),
+            operation,
+            $"shares task {lab.TaskId} with another ID"
+        );
+        return await lab.ExecAsync(
+            [operation.Program],
+            new()
+            {
+                Id = operation.Id,
+                Input = operation.Input,
+                Timeout = Timeout,
+            }
+        );
     }
 
     private void CheckProcess(Operation operation)
@@ -194,14 +214,20 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
                 throw error;
             case SandboxStoppedException stopped when operation.Session is not null:
                 // After a failed start, one caller removes the sandbox, and the others see that.
-                bool neverOpened = operation.Session.TaskId is null && (MayBeLost(operation) || Now - operation.Session.CreatedAt >= StartTimeout);
-                Require(stopped.Outcome == RunOutcome.NodeLost ? MayBeLost(operation) : neverOpened, operation, "lost its sandbox without a cause");
+                bool neverOpened =
+                    operation.Session.TaskId is null && (MayBeLost(operation) || Now - operation.Session.CreatedAt >= StartTimeout);
+                Require(
+                    stopped.Outcome == RunOutcome.NodeLost ? MayBeLost(operation) : neverOpened,
+                    operation,
+                    "lost its sandbox without a cause"
+                );
                 break;
             case SwarmException { Code: SwarmErrorCode.FailedPrecondition } when MayHaveExpired(operation) && !attempt.Caller.Crashed:
                 break;
             default:
                 bool isOutage = error is SwarmException e && (CallRetry.IsUnavailable(e) || e.Code == SwarmErrorCode.DeadlineExceeded);
-                bool wasEvicted = error is SwarmException && world.Machines.Exists(m => m.Host == attempt.Caller && m.LostAt >= operation.CreatedAt);
+                bool wasEvicted =
+                    error is SwarmException && world.Machines.Exists(m => m.Host == attempt.Caller && m.LostAt >= operation.CreatedAt);
                 if (!isOutage && !wasEvicted && !attempt.Caller.Crashed)
                 {
                     throw new BrokenRuleException(Describe(operation, $"is {attempt.Result.Status}: {error}"));
@@ -229,12 +255,20 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
 
         bool isFinal = result.Outcome is RunOutcome.Exited or RunOutcome.TimedOut;
         bool mayTruncate = !isFinal || MayBeLost(operation) || (operation.Session is not null && WasKilled(operation));
-        CheckOutput("output", result.StandardOutput, code == operation.ExitCode ? operation.Input : operation.Input[..(operation.Input.Length / 2)]);
+        CheckOutput(
+            "output",
+            result.StandardOutput,
+            code == operation.ExitCode ? operation.Input : operation.Input[..(operation.Input.Length / 2)]
+        );
         CheckOutput("error output", result.StandardError, operation.File);
         if (isFinal && operation.Session is null)
         {
             bool isExact = result.Files.TryGetValue("/out", out byte[]? file) && file.AsSpan().SequenceEqual(operation.File);
-            Require(isExact || (file is null && result.SkippedFiles.ContainsKey("/out") && MayHaveExpired(operation)), operation, "returned the wrong files");
+            Require(
+                isExact || (file is null && result.SkippedFiles.ContainsKey("/out") && MayHaveExpired(operation)),
+                operation,
+                "returned the wrong files"
+            );
         }
 
         operation.HasResult |= isFinal;

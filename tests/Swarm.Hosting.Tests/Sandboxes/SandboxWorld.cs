@@ -77,11 +77,13 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
     }
 
     public SandboxBuilder Script(Action<FakeProcess> program) =>
-        Box.Command(Install(process =>
-        {
-            program(process);
-            return Task.FromResult(0);
-        }));
+        Box.Command(
+            Install(process =>
+            {
+                program(process);
+                return Task.FromResult(0);
+            })
+        );
 
     /// <summary>Starts application code on a host, by default the first manager. It dies with that host's process.</summary>
     public Task<T> Begin<T>(Func<SwarmClient, Task<T>> call, SandboxMachine? host = null)
@@ -184,7 +186,11 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
             :
             [
                 .. State.All<ClusterTask>().Select(static t => $"task {t.Id} is {t.Status.State}, and should be {t.DesiredState}"),
-                .. State.ResourcesByKind(SandboxRecords.Kind).Select(SandboxRecords.Read).Where(static r => !r.IsTombstone).Select(static r => $"record {r}"),
+                .. State
+                    .ResourcesByKind(SandboxRecords.Kind)
+                    .Select(SandboxRecords.Read)
+                    .Where(static r => !r.IsTombstone)
+                    .Select(static r => $"record {r}"),
                 .. State.ResourcesByKind(SandboxRecords.PoolKind).Select(static pool => pool.Id),
                 .. Machines.SelectMany(static m => m.Engine.Containers.Select(c => $"{m.Name} has container {c.Definition.Id}")),
                 .. Machines.SelectMany(static m => m.Directory.Tasks.Tasks.Select(t => $"{m.Name} stores task {t.Task.Id}")),

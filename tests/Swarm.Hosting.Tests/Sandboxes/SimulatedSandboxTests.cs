@@ -9,7 +9,10 @@ public sealed class SimulatedSandboxTests
 {
     [Fact]
     public void RandomFaults() =>
-        SimulatedScenarios.AssertPass<SandboxFault>(fast: 2, all: 30, static seed => new SandboxScenario(seed, [.. Enumerable.Range(0, 10)]));
+        SimulatedScenarios.AssertPass<SandboxFault>(fast: 2, all: 30, static seed => new SandboxScenario(
+            seed,
+            [.. Enumerable.Range(0, 10)]
+        ));
 
     [Fact]
     public void SameSeed_GivesTheSameHistory()

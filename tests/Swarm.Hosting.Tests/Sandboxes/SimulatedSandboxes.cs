@@ -70,6 +70,12 @@ internal sealed class SimulatedSandboxes : SandboxWorld
             Call(() => lab.RemoveAsync());
         }
 
+        // A loss is reported until the maximum lifetime, so only a surviving sandbox has to expire when idle.
+        if (Find("abandoned") is { State: SandboxState.Lost } lost)
+        {
+            Call(() => lost.RemoveAsync());
+        }
+
         AssertCleansUp(seconds: 300);
         Note($"finished after {Loop.Steps} steps, with trace {Loop.Trace.Hash:x}");
     }

@@ -53,7 +53,14 @@ internal sealed class EchoExecutor : IExecutor, ITaskController, ITaskFileSource
             var content = new MemoryStream();
             await file.Content.CopyToAsync(content, cancellationToken);
             content.Position = 0;
-            Files.Add(new TaskFile(file.Path) { Content = content, Length = file.Length, Mode = file.Mode });
+            Files.Add(
+                new TaskFile(file.Path)
+                {
+                    Content = content,
+                    Length = file.Length,
+                    Mode = file.Mode,
+                }
+            );
         }
     }
 

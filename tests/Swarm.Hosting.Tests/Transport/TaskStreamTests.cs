@@ -163,12 +163,16 @@ public sealed class TaskStreamTests : IDisposable
     private void Upload(string path, int length)
     {
         const UnixFileMode Mode = UnixFileMode.SetUser | UnixFileMode.SetGroup | UnixFileMode.UserRead;
-        var file = new TaskFile(path) { Content = new MemoryStream(Megabyte), Length = length, Mode = Mode };
+        var file = new TaskFile(path)
+        {
+            Content = new MemoryStream(Megabyte),
+            Length = length,
+            Mode = Mode,
+        };
         _world.Call(0, c => c.Node.Client.Tasks.WriteFilesAsync(_task, [file]));
     }
 
-    private void AssertEchoes(int host, TaskConnection tunnel) =>
-        _world.Call(host, async _ =>
+    private void AssertEchoes(int host, TaskConnection tunnel) => _world.Call(host, async _ =>
         {
             await tunnel.WriteAsync(Megabyte.AsMemory(0, 5));
             Assert.Equal(5, await tunnel.ReadAsync(new byte[10]));

@@ -124,7 +124,10 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         await using IRpcConnection connection = Connect();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var dispatcher = new Dispatcher.DispatcherClient(connection.Invoker);
-        var request = new SessionRequest { Description = new NodeDescription { Hostname = hostname, Engine = Engine } };
+        var request = new SessionRequest
+        {
+            Description = new NodeDescription { Hostname = hostname, Engine = Engine },
+        };
         using AsyncServerStreamingCall<SessionMessage> session = dispatcher.Session(request, cancellationToken: ended.Token);
         Assert.True(await session.ResponseStream.MoveNext(ended.Token));
         LastSession = session.ResponseStream.Current;

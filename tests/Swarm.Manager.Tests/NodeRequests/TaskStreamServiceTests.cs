@@ -94,7 +94,11 @@ public sealed class TaskStreamServiceTests
             new() { TaskId = _task.Id, Download = "/app/../etc" },
             new() { TaskId = _task.Id, Connect = 65_536 },
             new() { TaskId = _task.Id, CancelCommand = new string('x', 257) },
-            new() { TaskId = _task.Id, StartCommand = new CommandStart { Id = "no-program" } },
+            new()
+            {
+                TaskId = _task.Id,
+                StartCommand = new CommandStart { Id = "no-program" },
+            },
         ];
 
         Assert.All(requests, request => Assert.Equal(SwarmErrorCode.InvalidArgument, Fails(request).Code));
@@ -161,16 +165,16 @@ public sealed class TaskStreamServiceTests
             )
         );
 
-var e = Assert.Throws<SwarmException>(() => _world.Do(_node.Mailbox, async () =>
-{
-await using IRpcConnection connection = _node.Connect();
-await using TaskChannel channel = await TaskChannel.OpenAsync(connection.Invoker, Request(), _node.Mailbox.Time, default);
-await channel.ReadAsync(default);
-}));
+        var e = Assert.Throws<SwarmException>(() => _world.Do(_node.Mailbox, async () =>
+            {
+                await using IRpcConnection connection = _node.Connect();
+                await using TaskChannel channel = await TaskChannel.OpenAsync(connection.Invoker, Request(), _node.Mailbox.Time, default);
+                await channel.ReadAsync(default);
+            }));
 
-Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
-Assert.Contains(workerClients.Length == 0 ? "--worker-clients" : "swarmctl client create", e.Message, StringComparison.Ordinal);
-}
+        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+        Assert.Contains(workerClients.Length == 0 ? "--worker-clients" : "swarmctl client create", e.Message, StringComparison.Ordinal);
+    }
 
     // Accepts one operation, as an agent does.
     private static void Serve(FakeNode node, Action<TaskChannel> serve) =>
@@ -190,8 +194,7 @@ Assert.Contains(workerClients.Length == 0 ? "--worker-clients" : "swarmctl clien
 
     private TaskRequest Request() => new() { TaskId = _task.Id, Start = true };
 
-    private SwarmException Fails(TaskRequest request) =>
-        Assert.Throws<SwarmException>(() => _world.Do(_world.Mailbox, async () =>
+    private SwarmException Fails(TaskRequest request) => Assert.Throws<SwarmException>(() => _world.Do(_world.Mailbox, async () =>
             {
                 await using TaskChannel channel = await TaskChannel.OpenAsync(_world.Local.Invoker, request, _world.Mailbox.Time, default);
                 await channel.ReadAsync(default);

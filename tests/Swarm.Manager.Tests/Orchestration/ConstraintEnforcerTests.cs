@@ -48,7 +48,8 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         _world.Advance(10);
 
         Assert.Empty(_world.Running(id));
-        Assert.Contains("reserved for 'untrusted' on 1 node", _world.MustRunIn(id, 1).Status.Err, StringComparison.Ordinal);
+        string reason = _world.MustRunIn(id, 1).Status.Err;
+Assert.True(reason.Contains("reserved for 'untrusted' on 1 node", StringComparison.Ordinal), reason);
 
         _world.SetLabel("n1", ReservedNodes.Label, "");
         _world.Advance(10);

@@ -61,7 +61,9 @@ public sealed class SandboxFeatureTests
     [Fact]
     public void Secret_MustExistAndCannotBeRemovedWhileInUse()
     {
-        SandboxSpec spec = Spec(static s => s.Task.ResourceReferences.Add(new ResourceReference { ResourceId = "s1", ResourceType = ResourceType.Secret }));
+        SandboxSpec spec = Spec(static s =>
+            s.Task.ResourceReferences.Add(new ResourceReference { ResourceId = "s1", ResourceType = ResourceType.Secret })
+        );
         AssertFails(StatusCode.InvalidArgument, () => _world.Create("alice", spec));
         _world.Write(static tx => tx.Create(TestObjects.Secret("s1")));
         _world.Start("alice", spec);
@@ -80,7 +82,15 @@ public sealed class SandboxFeatureTests
         SandboxInfo pending = _world.Create("run", RunSpec());
         DateTimeOffset start = _world.World.Loop.Now;
 
-        SandboxInfo failed = _world.Call(c => c.GetSandboxAsync(new() { Sandbox = new() { Id = "run" }, AfterVersion = pending.Version }));
+        SandboxInfo failed = _world.Call(c =>
+            c.GetSandboxAsync(
+                new()
+                {
+                    Sandbox = new() { Id = "run" },
+                    AfterVersion = pending.Version,
+                }
+            )
+        );
 
         Assert.InRange((_world.World.Loop.Now - start).TotalSeconds, 4.5, 5.5);
         Assert.Equal((State.Stopped, Outcome.FailedToStart), (failed.State, failed.Exit.Outcome));
@@ -214,7 +224,15 @@ public sealed class SandboxFeatureTests
     {
         _world.Start("run", RunSpec());
         _world.Report(TaskState.Complete);
-        _world.Call(c => c.RenewSandboxAsync(new() { Sandbox = new() { Id = "run" }, Lifetime = Seconds(20) }));
+        _world.Call(c =>
+            c.RenewSandboxAsync(
+                new()
+                {
+                    Sandbox = new() { Id = "run" },
+                    Lifetime = Seconds(20),
+                }
+            )
+        );
         _world.SetNodeState(NodeState.Down);
         Assert.Equal(State.Unreachable, _world.Get("run").State);
         _world.SetNodeState(NodeState.Ready);

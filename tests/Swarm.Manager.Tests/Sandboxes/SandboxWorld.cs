@@ -103,7 +103,16 @@ internal sealed class SandboxWorld
 
     public void SetPool(SandboxSpec spec, uint size)
     {
-        Call(c => c.SetPoolAsync(new() { Name = "pool", Spec = spec, Size = size }));
+        Call(c =>
+            c.SetPoolAsync(
+                new()
+                {
+                    Name = "pool",
+                    Spec = spec,
+                    Size = size,
+                }
+            )
+        );
         Wait(0.1);
     }
 
@@ -117,7 +126,16 @@ internal sealed class SandboxWorld
         {
             foreach (ClusterTask task in tx.TasksByNode(Worker.Id).Where(t => t.ObservedState() < state && t.HoldsResources()))
             {
-                tx.Update(task.WithStatus(new ClusterTaskStatus { State = state, Err = error, Message = message }));
+                tx.Update(
+                    task.WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = state,
+                            Err = error,
+                            Message = message,
+                        }
+                    )
+                );
             }
         });
 

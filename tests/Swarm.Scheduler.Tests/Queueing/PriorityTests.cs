@@ -87,7 +87,10 @@ public sealed class PriorityTests
 
         _queue.TaskRemoved("a0");
         Assert.Empty(Run());
-        Assert.Contains("held for a higher-priority task", _queue.ReasonFor("small")!.Text, StringComparison.Ordinal);
+        Add("later", low);
+        Assert.Empty(Run());
+        Assert.Contains("held for a higher-priority task", _queue.ReasonFor("later")!.Text, StringComparison.Ordinal);
+        _queue.TaskRemoved("later");
         _queue.TaskRemoved("a1");
         Assert.Equal(["large"], Run());
         _queue.TaskRemoved("large");
@@ -169,8 +172,7 @@ public sealed class PriorityTests
         string nodeId = "",
         string? text = null,
         long cpus = 1
-    ) =>
-        _queue.TaskChanged(Make.Pending(id, service ?? id, with: t =>
+    ) => _queue.TaskChanged(Make.Pending(id, service ?? id, with: t =>
             {
                 Make.Reserving(cpus)(t);
                 t.NodeId = nodeId;

@@ -14,7 +14,8 @@ internal sealed class FakeContainerTarget : IExecutorConformanceTarget, IDisposa
     private readonly ConcurrentDictionary<string, ConformanceWork> _work = new();
     private readonly ConcurrentQueue<FakeProcess> _started = new();
 
-    public ConformanceFeatures Features => ConformanceFeatures.All & ~(ConformanceFeatures.Ports | ConformanceFeatures.Secrets | ConformanceFeatures.Kill);
+    public ConformanceFeatures Features =>
+        ConformanceFeatures.All & ~(ConformanceFeatures.Ports | ConformanceFeatures.Secrets | ConformanceFeatures.Kill);
 
     public TimeSpan Timeout => TestLimits.Hang;
 
@@ -26,7 +27,10 @@ internal sealed class FakeContainerTarget : IExecutorConformanceTarget, IDisposa
     public TaskSpec BuildSpec(string taskId, ConformanceWork work)
     {
         _work[taskId] = work;
-        return new TaskSpec { Container = new ContainerSpec { Image = work.CannotBePrepared ? "missing" : "work", Command = { taskId } } };
+        return new TaskSpec
+        {
+            Container = new ContainerSpec { Image = work.CannotBePrepared ? "missing" : "work", Command = { taskId } },
+        };
     }
 
     public IReadOnlyList<string> BuildCommand(ConformanceWork work) => BuildSpec($"command-{_work.Count}", work).Container.Command;
@@ -34,7 +38,9 @@ internal sealed class FakeContainerTarget : IExecutorConformanceTarget, IDisposa
     public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         FakeProcess[] started = [.. _started.Where(process => process.Command[0] == task.Id)];
-        return new(new WorkObservation(started.Count(static process => process.Exit is null), started.Length, _engine.Find(task.Id) is not null));
+        return new(
+            new WorkObservation(started.Count(static process => process.Exit is null), started.Length, _engine.Find(task.Id) is not null)
+        );
     }
 
     public void Dispose() => _engine.Dispose();

@@ -36,8 +36,7 @@ internal sealed class FakeExecCall : IClientStreamWriter<TaskFrame>
         return Task.CompletedTask;
     }
 
-    Task IAsyncStreamWriter<TaskFrame>.WriteAsync(TaskFrame message, CancellationToken cancellationToken) =>
-        WriteAsync(message);
+    Task IAsyncStreamWriter<TaskFrame>.WriteAsync(TaskFrame message, CancellationToken cancellationToken) => WriteAsync(message);
 
     public Task CompleteAsync() => Task.CompletedTask;
 }

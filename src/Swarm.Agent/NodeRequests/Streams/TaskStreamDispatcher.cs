@@ -162,9 +162,8 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
     }
 
     private void Cancel(Operation operation) =>
-        CancellationGuard.Cancel(
-            operation.Closed,
-            error => CancellationGuard.LogCallbackThrew(logger, $"of task {operation.Channel.Request.TaskId}", error)
+        CancellationGuard.Cancel(operation.Closed, error =>
+            CancellationGuard.LogCallbackThrew(logger, $"of task {operation.Channel.Request.TaskId}", error)
         );
 
     private sealed class Operation(TaskChannel channel, CancellationTokenSource closed)

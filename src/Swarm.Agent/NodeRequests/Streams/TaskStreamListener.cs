@@ -26,6 +26,7 @@ internal sealed partial class TaskStreamListener
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(5);
 
+    private readonly string _nodeId;
     private readonly TaskSet _tasks;
     private readonly TaskStreamDispatcher _dispatcher;
     private readonly IRpcConnector _connector;
@@ -51,6 +52,7 @@ internal sealed partial class TaskStreamListener
         CancellationToken stopping
     )
     {
+        _nodeId = options.NodeId;
         _tasks = tasks;
         _connector = connector;
         _managers = managers;
@@ -80,6 +82,8 @@ internal sealed partial class TaskStreamListener
             Update();
         });
     }
+
+    private string OwnManager => _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
 
     private bool ShouldListen => _hasSession is not null && !_stopping.IsCancellationRequested && _tasks.Assigned.Any();
 
@@ -124,7 +128,11 @@ internal sealed partial class TaskStreamListener
         int failures = 0;
         while (!stop.IsCancellationRequested)
         {
-            string[] candidates = [.. _managers.Peers.Select(static p => p.Peer.Address).Prepend(_preferred).Except(excluded)];
+            // A node that is a manager relays its own streams, so that they do not depend on another machine.
+            string[] candidates =
+            [
+                .. _managers.Peers.Select(static p => p.Peer.Address).Prepend(_preferred).Prepend(OwnManager).Except(excluded),
+            ];
             if (candidates.Length == 0)
             {
                 return;
@@ -166,7 +174,8 @@ internal sealed partial class TaskStreamListener
             }
 
             // Heartbeats vouch for the session's manager. Any other one could fall silent unnoticed.
-            expiry.CancelAfter(_hasSession == true && manager == _preferred ? Timeout.InfiniteTimeSpan : RenewalInterval);
+            bool isMonitored = manager == OwnManager || (_hasSession == true && manager == _preferred);
+            expiry.CancelAfter(isMonitored ? Timeout.InfiniteTimeSpan : RenewalInterval);
             for (uint i = 0; i < Math.Min(call.ResponseStream.Current.Count, MaxDials); i++)
             {
                 _mailbox.Observe(DialAsync(connection));

@@ -14,13 +14,21 @@ internal sealed class FileTaskBlobStore(string root, Mailbox mailbox, long quota
     private long? _usedBytes;
 
     public Task<IReadOnlyDictionary<string, long>> ListAsync(string taskId, CancellationToken cancellationToken = default) =>
-        RunAsync<IReadOnlyDictionary<string, long>>(() => GetFiles(Combine(root, taskId)).ToDictionary(static f => f.Name, static f => f.Length));
+        RunAsync<IReadOnlyDictionary<string, long>>(() =>
+            GetFiles(Combine(root, taskId)).ToDictionary(static f => f.Name, static f => f.Length)
+        );
 
     public Task<byte[]> ReadAsync(string taskId, string name, long offset, int count, CancellationToken cancellationToken = default) =>
         RunAsync(() => Read(Combine(Combine(root, taskId), name), offset, count));
 
-    public Task WriteAsync(string taskId, string name, long offset, ReadOnlyMemory<byte> data, bool flush, CancellationToken cancellationToken = default) =>
-        ChangeAsync(() => Write(Combine(root, taskId), name, offset, data.Span, flush));
+    public Task WriteAsync(
+        string taskId,
+        string name,
+        long offset,
+        ReadOnlyMemory<byte> data,
+        bool flush,
+        CancellationToken cancellationToken = default
+    ) => ChangeAsync(() => Write(Combine(root, taskId), name, offset, data.Span, flush));
 
     public Task DeleteAsync(string taskId, string? name, CancellationToken cancellationToken = default) =>
         ChangeAsync(() => Delete(name is null ? Combine(root, taskId) : Combine(Combine(root, taskId), name)));
@@ -60,7 +68,10 @@ internal sealed class FileTaskBlobStore(string root, Mailbox mailbox, long quota
         _usedBytes ??= GetFiles(root).Sum(static found => found.Length);
         if (!flush && (_usedBytes + data.Length > quota || !HasFreeSpace(data.Length)))
         {
-            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"'{root}' has reached its quota of {quota >> 20} MiB, or its disk is nearly full");
+            throw new SwarmException(
+                SwarmErrorCode.ResourceExhausted,
+                $"'{root}' has reached its quota of {quota >> 20} MiB, or its disk is nearly full"
+            );
         }
 
         using FileStream file = PrivateFiles.Open(Combine(directory, name), FileMode.OpenOrCreate, FileAccess.Write, FileShare.Read);

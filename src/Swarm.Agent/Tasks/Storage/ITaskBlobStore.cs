@@ -22,7 +22,14 @@ public interface ITaskBlobStore
     /// <param name="data">The bytes. A failed write may store a prefix of them.</param>
     /// <param name="flush">Whether the whole blob must also survive a power loss. Such writes are small, and exempt from any quota.</param>
     /// <param name="cancellationToken">Cancels the call. The write may still happen.</param>
-    Task WriteAsync(string taskId, string name, long offset, ReadOnlyMemory<byte> data, bool flush, CancellationToken cancellationToken = default);
+    Task WriteAsync(
+        string taskId,
+        string name,
+        long offset,
+        ReadOnlyMemory<byte> data,
+        bool flush,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Deletes a blob if it exists, or all of a task's blobs if <paramref name="name"/> is null.</summary>
     Task DeleteAsync(string taskId, string? name, CancellationToken cancellationToken = default);

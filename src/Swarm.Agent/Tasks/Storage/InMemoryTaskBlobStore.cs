@@ -23,7 +23,14 @@ internal sealed class InMemoryTaskBlobStore : ITaskBlobStore
         return Task.FromResult(blob.Slice(start, Math.Min(count, blob.Length - start)).ToArray());
     }
 
-    public Task WriteAsync(string taskId, string name, long offset, ReadOnlyMemory<byte> data, bool flush, CancellationToken cancellationToken = default)
+    public Task WriteAsync(
+        string taskId,
+        string name,
+        long offset,
+        ReadOnlyMemory<byte> data,
+        bool flush,
+        CancellationToken cancellationToken = default
+    )
     {
         if (!flush && UsedBytes + data.Length > Quota)
         {

@@ -50,7 +50,8 @@ internal sealed class CommandJournal(TaskBlobs blobs, Func<IEnumerable<ProgramRe
     }
 
     private static long GetGeneration(string name) =>
-        name.StartsWith(Prefix, StringComparison.Ordinal) && long.TryParse(name.AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out long number)
+        name.StartsWith(Prefix, StringComparison.Ordinal)
+        && long.TryParse(name.AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out long number)
             ? number
             : 0;
 

@@ -17,7 +17,12 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
 
     public string Id => "";
 
-    public static async Task<ITaskCommand> StartAsync(ITaskExecSource source, ExecStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken)
+    public static async Task<ITaskCommand> StartAsync(
+        ITaskExecSource source,
+        ExecStart start,
+        ReadOnlyMemory<byte> input,
+        CancellationToken cancellationToken
+    )
     {
         var command = new ExecCommand(await source.StartExecAsync(start, cancellationToken));
 
@@ -44,7 +49,9 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
         {
             stop.Token.ThrowIfCancellationRequested();
             int exitCode = await exec.WaitAsync(stop.Token);
-            return _inputError is null ? exitCode : throw new TaskExitException("the command did not receive all of its input", _inputError);
+            return _inputError is null
+                ? exitCode
+                : throw new TaskExitException("the command did not receive all of its input", _inputError);
         }
         catch (Exception) when (_killed.IsCancellationRequested)
         {

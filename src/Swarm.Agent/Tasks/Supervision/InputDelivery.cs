@@ -12,7 +12,13 @@ namespace Swarm.Agent.Tasks;
 /// Receives a held task's input from one caller at a time, and then lets the task start. All callers have the same input, so each attempt
 /// overwrites whatever an interrupted one left behind. Runs in the agent's mailbox.
 /// </summary>
-internal sealed class InputDelivery(TaskScope scope, TaskManagerMachine machine, ITaskController? controller, MainProgram program, Action<Action<TaskManagerMachine>> update)
+internal sealed class InputDelivery(
+    TaskScope scope,
+    TaskManagerMachine machine,
+    ITaskController? controller,
+    MainProgram program,
+    Action<Action<TaskManagerMachine>> update
+)
 {
     private const int MaxProgressLength = 500;
 
@@ -68,7 +74,10 @@ internal sealed class InputDelivery(TaskScope scope, TaskManagerMachine machine,
             if (progress.Length > 0 && progress != reported)
             {
                 reported = progress;
-                await channel.SendAsync(new TaskFrame { Progress = ForeignText.Clean(ForeignText.Cut(progress, MaxProgressLength)) }, closed);
+                await channel.SendAsync(
+                    new TaskFrame { Progress = ForeignText.Clean(ForeignText.Cut(progress, MaxProgressLength)) },
+                    closed
+                );
             }
         }
     }

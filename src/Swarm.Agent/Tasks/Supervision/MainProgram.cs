@@ -15,7 +15,14 @@ namespace Swarm.Agent.Tasks;
 /// <summary>
 /// Adds standard input, output capture, a timeout and a readiness check to a controller's start and wait. Runs in the agent's mailbox.
 /// </summary>
-internal sealed class MainProgram(TaskScope scope, TaskBlobs blobs, ProgramRecord record, ClusterTask task, ITaskController? controller, TimeSpan retryDelay)
+internal sealed class MainProgram(
+    TaskScope scope,
+    TaskBlobs blobs,
+    ProgramRecord record,
+    ClusterTask task,
+    ITaskController? controller,
+    TimeSpan retryDelay
+)
 {
     private const string InputBlob = "main-in";
 
@@ -206,7 +213,10 @@ internal sealed class MainProgram(TaskScope scope, TaskBlobs blobs, ProgramRecor
         _isDetached = true;
         scope.Notify();
         await _capturing;
-        byte[]? input = record.Input.BlobLength == 0 ? record.Input.Tail.ToByteArray() : await blobs.ReadAsync(InputBlob, 0, (int)record.Input.BlobLength);
+        byte[]? input =
+            record.Input.BlobLength == 0
+                ? record.Input.Tail.ToByteArray()
+                : await blobs.ReadAsync(InputBlob, 0, (int)record.Input.BlobLength);
         if (input is null)
         {
             throw new TaskControllerException("the node cannot read the task's standard input back from its disk");
@@ -243,7 +253,10 @@ internal sealed class MainProgram(TaskScope scope, TaskBlobs blobs, ProgramRecor
 
             // Reattaching before the start would replace the input. An exit is worth an immediate retry.
             await scope.UntilAsync(() => _isDetached || _watchdog is not null || IsOver);
-            await scope.UntilAsync(() => _isDetached || IsOver != wasOver, wasOver ? retryDelay : ExponentialBackoff.GetDelay(retryDelay, OutputTimeout, attempt));
+            await scope.UntilAsync(
+                () => _isDetached || IsOver != wasOver,
+                wasOver ? retryDelay : ExponentialBackoff.GetDelay(retryDelay, OutputTimeout, attempt)
+            );
         }
 
         async Task ReadAsync(CancellationToken token)
@@ -292,7 +305,11 @@ internal sealed class MainProgram(TaskScope scope, TaskBlobs blobs, ProgramRecor
     {
         try
         {
-            await (TaskSettings.IsStandalone(task) ? controller!.TerminateAsync(cancellationToken) : controller!.ShutdownAsync(cancellationToken));
+            await (
+                TaskSettings.IsStandalone(task)
+                    ? controller!.TerminateAsync(cancellationToken)
+                    : controller!.ShutdownAsync(cancellationToken)
+            );
         }
         catch (Exception e) when (!ProgramWatchdog.IsTransient(e))
         {

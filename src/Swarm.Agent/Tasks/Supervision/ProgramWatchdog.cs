@@ -47,7 +47,8 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     public static bool IsTransient(Exception? error) =>
         TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled;
 
-    public static string DescribeTimeout(ProgramRecord timedOut) => $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";
+    public static string DescribeTimeout(ProgramRecord timedOut) =>
+        $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";
 
     /// <summary>Converts the exception with which a program finished, or null, to its result.</summary>
     public static TaskExit ToExit(Exception? error) =>
@@ -56,7 +57,11 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
             null => TaskExits.Create(Outcome.Exited, "", 0),
             TaskExitException { IsEvicted: true } => TaskExits.Create(Outcome.Canceled, error.Message),
             TaskExitException { IsOutOfMemory: true } exit => TaskExits.Create(Outcome.OutOfMemory, exit.Message, exit.ExitCode),
-            TaskExitException { ExitCode: not TaskExitException.UnknownExitCode } exit => TaskExits.Create(Outcome.Exited, exit.Message, exit.ExitCode),
+            TaskExitException { ExitCode: not TaskExitException.UnknownExitCode } exit => TaskExits.Create(
+                Outcome.Exited,
+                exit.Message,
+                exit.ExitCode
+            ),
             TaskControllerException { Reason: StatusReason.ContainerUnhealthy } => TaskExits.Create(Outcome.Canceled, error.Message),
             _ => TaskExits.Create(Outcome.NodeLost, error.Message),
         };

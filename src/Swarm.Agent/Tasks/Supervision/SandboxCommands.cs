@@ -37,9 +37,8 @@ internal sealed class SandboxCommands
         _blobs = blobs;
         _controller = controller;
         _options = options;
-        _journal = new CommandJournal(
-            blobs,
-            () => _evicted.Select(static key => new ProgramRecord { Key = key }).Concat(_commands.Values.Select(static c => c.Record))
+        _journal = new CommandJournal(blobs, () =>
+            _evicted.Select(static key => new ProgramRecord { Key = key }).Concat(_commands.Values.Select(static c => c.Record))
         );
     }
 
@@ -125,9 +124,18 @@ internal sealed class SandboxCommands
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
         LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must have 1 to 256 characters");
-        LabelValues.Require(start.Program is { Command.Count: > 0, TerminalSize: null }, "a command needs a program, and cannot have a terminal");
-        LabelValues.Require(seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds, "a command's timeout must be positive, and at most 30 days");
-        LabelValues.Require(start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes, "a command's output limit must be from 0 to 1 GiB");
+        LabelValues.Require(
+            start.Program is { Command.Count: > 0, TerminalSize: null },
+            "a command needs a program, and cannot have a terminal"
+        );
+        LabelValues.Require(
+            seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds,
+            "a command's timeout must be positive, and at most 30 days"
+        );
+        LabelValues.Require(
+            start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes,
+            "a command's output limit must be from 0 to 1 GiB"
+        );
         return new ProgramRecord
         {
             Key = GetKey(start.Id),
@@ -147,11 +155,17 @@ internal sealed class SandboxCommands
 
         if (_isUnreadable)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the node cannot tell whether command '{id}' has run: {_blobs.Problem}");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the node cannot tell whether command '{id}' has run: {_blobs.Problem}"
+            );
         }
 
         return _evicted.Contains(key)
-            ? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"command '{id}' has already run, and its result was discarded. Use a new ID to run it again")
+            ? throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"command '{id}' has already run, and its result was discarded. Use a new ID to run it again"
+            )
             : null;
     }
 
@@ -162,7 +176,10 @@ internal sealed class SandboxCommands
         {
             if (existing.Record.Fingerprint != record.Fingerprint)
             {
-                throw new SwarmException(SwarmErrorCode.AlreadyExists, $"command '{id}' already exists with a different program, input or limits");
+                throw new SwarmException(
+                    SwarmErrorCode.AlreadyExists,
+                    $"command '{id}' already exists with a different program, input or limits"
+                );
             }
 
             return false;
@@ -170,12 +187,18 @@ internal sealed class SandboxCommands
 
         if (!IsTaskRunning())
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the task is not running") { Reason = TaskChannel.TaskStoppedReason };
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the task is not running")
+            {
+                Reason = TaskChannel.TaskStoppedReason,
+            };
         }
 
         if (Running.Count() >= MaxRunning)
         {
-            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"the sandbox is already running {MaxRunning} commands. Wait for one, or cancel it");
+            throw new SwarmException(
+                SwarmErrorCode.ResourceExhausted,
+                $"the sandbox is already running {MaxRunning} commands. Wait for one, or cancel it"
+            );
         }
 
         return true;

@@ -16,7 +16,14 @@ namespace Swarm.Agent.Tasks;
 /// Provides what runs, sandboxes and tasks with a timeout need beyond the ordinary task life cycle, and persists its state along with the
 /// task's status. Runs only in the agent's mailbox.
 /// </summary>
-internal sealed class TaskSupervisor(TaskManagerMachine machine, TaskScope scope, TaskBlobs blobs, StateWriter writer, SwarmAgentOptions options, ByteString data)
+internal sealed class TaskSupervisor(
+    TaskManagerMachine machine,
+    TaskScope scope,
+    TaskBlobs blobs,
+    StateWriter writer,
+    SwarmAgentOptions options,
+    ByteString data
+)
 {
     private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan CommandStartTimeout = TimeSpan.FromSeconds(2);
@@ -149,7 +156,11 @@ internal sealed class TaskSupervisor(TaskManagerMachine machine, TaskScope scope
     private ProgramOutput GetOutput(string commandId) =>
         commandId.Length > 0
             ? _commands!.Get(commandId)
-            : Program.Output ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "only runs capture their output. Read the task's logs instead");
+            : Program.Output
+                ?? throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    "only runs capture their output. Read the task's logs instead"
+                );
 
     private string? FindMissingAbility(ITaskController? controller) =>
         controller switch

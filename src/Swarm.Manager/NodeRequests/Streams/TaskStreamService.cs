@@ -36,8 +36,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         IAsyncStreamReader<TaskFrame> requestStream,
         IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
-    ) =>
-        RunAsync(context, async (_, closed) =>
+    ) => RunAsync(context, async (_, closed) =>
         {
             TaskFrame first = await ReadFirstAsync(requestStream, closed);
             using NodePipe? pipe = await nodes.ReachAsync(first.NodeId, askOthers: false, closed);
@@ -55,8 +54,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         IAsyncStreamReader<TaskFrame> requestStream,
         IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
-    ) =>
-        RunAsync(context, async (caller, _) =>
+    ) => RunAsync(context, async (caller, _) =>
         {
             var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (nodes.TryOffer(caller.NodeId, new NodePipe(requestStream, responseStream, () => released.TrySetResult())))
@@ -107,14 +105,20 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
 
             ClusterTask task = await FindTaskAsync(request.TaskId, closed);
-            if (caller.Role == CallerRole.Client && store.Committed.Get<Node>(caller.NodeId) is not null && !TaskSettings.IsStandalone(task))
-{
-throw new SwarmException(SwarmErrorCode.PermissionDenied, "an application on a worker can access only runs and sandboxes. For a service's task, it needs a client file: run 'swarmctl client create' on a manager");
-}
+            if (
+                caller.Role == CallerRole.Client
+                && store.Committed.Get<Node>(caller.NodeId) is not null
+                && !TaskSettings.IsStandalone(task)
+            )
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.PermissionDenied,
+                    "an application on a worker can access only runs and sandboxes. For a service's task, it needs a client file: run 'swarmctl client create' on a manager"
+                );
+            }
 
-string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
-            using NodePipe pipe =
-                await nodes.ReachAsync(task.NodeId, askOthers: true, closed)
+            string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
+            using NodePipe pipe = await nodes.ReachAsync(task.NodeId, askOthers: true, closed)
                 ?? throw new SwarmException(SwarmErrorCode.Unavailable, $"the task's node {nodeName} is not responding. Try again later");
             Audit(caller, request, task);
             pipe.Send(new TaskFrame { Request = request });

@@ -174,7 +174,8 @@ internal sealed class NodeLifeRunner : IDisposable
     }
 
     /// <summary>Decides whether the tasks stop with the node. Thread-safe.</summary>
-    public void SetStopsTasks(bool stopsTasks) => _context.Change(state => state with { StopsTasks = stopsTasks, KeepsIrreplaceableTasks = !stopsTasks });
+    public void SetStopsTasks(bool stopsTasks) =>
+        _context.Change(state => state with { StopsTasks = stopsTasks, KeepsIrreplaceableTasks = !stopsTasks });
 
     /// <summary>Stops the parts of the node after the first unexpected error. Thread-safe.</summary>
     /// <remarks>The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.</remarks>

@@ -21,28 +21,76 @@ internal static class StreamCases
     private const int ExitCode = 7;
 
     // Larger than a pipe's buffer, with invalid UTF-8, a very long line, and no final line break.
-    private static readonly byte[] Payload = [.. Enumerable.Range(0, 300_000).Select(static i => (byte)(i < 100_000 ? i : 128 + (i % 127)))];
-    private static readonly ConformanceWork Echo = new() { EchoesInput = true, ErrorLines = ["done"], ExitCode = ExitCode };
+    private static readonly byte[] Payload =
+    [
+        .. Enumerable.Range(0, 300_000).Select(static i => (byte)(i < 100_000 ? i : 128 + (i % 127))),
+    ];
+    private static readonly ConformanceWork Echo = new()
+    {
+        EchoesInput = true,
+        ErrorLines = ["done"],
+        ExitCode = ExitCode,
+    };
 
     public static void AddTo(CaseList cases)
     {
-        Add(Attach, "Attach_BinaryInput_IsEchoedExactly", "Input and output are byte-exact, and the streams stay separate.", static b => EchoAsync(b, Payload));
+        Add(Attach, "Attach_BinaryInput_IsEchoedExactly", "Input and output are byte-exact, and the streams stay separate.", static b =>
+            EchoAsync(b, Payload)
+        );
         Add(Attach, "Attach_EmptyInput_IsClosed", "A program without input reads end-of-file.", static b => EchoAsync(b, []));
         Add(Attach, "Attach_TooMuchOutput_ExceedsTheLimit", "Excess output is detectable, and does not stop the program.", OverflowAsync);
-        Add(Attach | Adoption, "Attach_AfterCrashAndExit_Replays", "A new controller replays an exited program's output.", ReplayExitedAsync);
-        Add(Attach | Adoption, "Attach_AfterCrash_ReplaysAndFollows", "Detaching leaves the program running, and loses no output.", ReplayRunningAsync);
-        Add(Files, "Files_Tree_IsReadBack", "Files keep their bytes and modes, and stay readable after the task stops.", static b => TreeAsync(b, crashes: false));
-        Add(Files | Adoption, "Files_AfterCrash_AreReadBack", "A new controller can read the files.", static b => TreeAsync(b, crashes: true));
-        Add(Files | Attach, "Files_WrittenBeforeStart_ReachTheProgram", "The program sees files that were written after prepare.", InputFileAsync);
+        Add(
+            Attach | Adoption,
+            "Attach_AfterCrashAndExit_Replays",
+            "A new controller replays an exited program's output.",
+            ReplayExitedAsync
+        );
+        Add(
+            Attach | Adoption,
+            "Attach_AfterCrash_ReplaysAndFollows",
+            "Detaching leaves the program running, and loses no output.",
+            ReplayRunningAsync
+        );
+        Add(Files, "Files_Tree_IsReadBack", "Files keep their bytes and modes, and stay readable after the task stops.", static b =>
+            TreeAsync(b, crashes: false)
+        );
+        Add(Files | Adoption, "Files_AfterCrash_AreReadBack", "A new controller can read the files.", static b =>
+            TreeAsync(b, crashes: true)
+        );
+        Add(
+            Files | Attach,
+            "Files_WrittenBeforeStart_ReachTheProgram",
+            "The program sees files that were written after prepare.",
+            InputFileAsync
+        );
         Add(Files, "Files_MissingPath_IsNotFound", "Reading a missing path fails with NotFound.", MissingFileAsync);
         Add(Files, "Files_Link_IsNeverFollowed", "A symbolic link is listed, but nothing is read through it.", LinkAsync);
-        Add(Connections, "Connect_HalfClosed_GetsTheResponse", "Connections are independent, byte-exact, and support half-close.", static b => ConnectAsync(b, crashes: false));
-        Add(Connections | Adoption, "Connect_AfterCrash_Works", "A new controller can connect to the task.", static b => ConnectAsync(b, crashes: true));
+        Add(
+            Connections,
+            "Connect_HalfClosed_GetsTheResponse",
+            "Connections are independent, byte-exact, and support half-close.",
+            static b => ConnectAsync(b, crashes: false)
+        );
+        Add(Connections | Adoption, "Connect_AfterCrash_Works", "A new controller can connect to the task.", static b =>
+            ConnectAsync(b, crashes: true)
+        );
         Add(Connections, "Connect_ClosedPort_IsRefused", "Connecting to a closed port fails with FailedPrecondition.", RefusedAsync);
         Add(Commands, "Command_BinaryInput_IsEchoedExactly", "A command has byte-exact streams and its own exit code.", CommandAsync);
-        Add(Commands, "Command_Killed_LeavesTheTaskRunning", "Killing a command stops only that command.", static b => KillAsync(b, crashes: false));
-        Add(Commands | Adoption, "Command_AfterCrash_CanBeKilled", "A command survives its controller, and a new one can kill it.", static b => KillAsync(b, crashes: true));
-        Add(Commands | Adoption, "Command_AfterCrashAndExit_IsFound", "A new controller gets the exit code, and all output or an error.", FindCommandAsync);
+        Add(Commands, "Command_Killed_LeavesTheTaskRunning", "Killing a command stops only that command.", static b =>
+            KillAsync(b, crashes: false)
+        );
+        Add(
+            Commands | Adoption,
+            "Command_AfterCrash_CanBeKilled",
+            "A command survives its controller, and a new one can kill it.",
+            static b => KillAsync(b, crashes: true)
+        );
+        Add(
+            Commands | Adoption,
+            "Command_AfterCrashAndExit_IsFound",
+            "A new controller gets the exit code, and all output or an error.",
+            FindCommandAsync
+        );
         Add(Commands, "Command_InStoppedTask_IsRejected", "A command cannot start in a task that has stopped.", StoppedAsync);
 
         // One timeout covers the whole case, because any read or write can hang.
@@ -117,7 +165,7 @@ internal static class StreamCases
         ExpectListing(":Directory, empty:Directory, short:File, sub dir:Directory, sub dir/ü:File, tool:File", tree);
         ExpectBytes("the nested file", Payload, tree["sub dir/ü"].Content);
         byte[] overwritten = (await ReadTreeAsync(bench, subject, "tree/short"))[""].Content;
-ExpectBytes("the overwritten file", [42], overwritten);
+        ExpectBytes("the overwritten file", [42], overwritten);
         CaseContext.Require(tree["tool"].File.Mode == Executable, $"an executable file has the mode {tree["tool"].File.Mode}");
     }
 
@@ -130,7 +178,11 @@ ExpectBytes("the overwritten file", [42], overwritten);
     }
 
     private static async Task MissingFileAsync(CaseContext bench) =>
-        await ExpectErrorAsync(bench, SwarmErrorCode.NotFound, ReadTreeAsync(bench, await StartAsync(bench, ConformanceWork.UntilStopped), "missing"));
+        await ExpectErrorAsync(
+            bench,
+            SwarmErrorCode.NotFound,
+            ReadTreeAsync(bench, await StartAsync(bench, ConformanceWork.UntilStopped), "missing")
+        );
 
     private static async Task LinkAsync(CaseContext bench)
     {
@@ -299,7 +351,8 @@ ExpectBytes("the overwritten file", [42], overwritten);
         byte[] Join(LogStream stream) => [.. all.Where(chunk => chunk.Stream == stream).SelectMany(static chunk => chunk.Data.ToArray())];
     }
 
-    private static TaskFile NewFile(string path, byte[] content) => new(path) { Content = new MemoryStream(content), Length = content.Length };
+    private static TaskFile NewFile(string path, byte[] content) =>
+        new(path) { Content = new MemoryStream(content), Length = content.Length };
 
     private static Task WriteAsync(CaseContext bench, TestedTask subject, params TaskFile[] files) =>
         Get<ITaskFileSource>(subject).WriteFilesAsync(files.ToAsyncEnumerable(), bench.Cancellation);
@@ -313,7 +366,10 @@ ExpectBytes("the overwritten file", [42], overwritten);
             CaseContext.Require(file.Path.Length == 0 || tree.ContainsKey(parent), $"'{file.Path}' arrived before its directory");
             using var content = new MemoryStream();
             await file.Content.CopyToAsync(content, bench.Cancellation);
-            CaseContext.Require(content.Length == file.Length, $"'{file.Path}' has {content.Length} bytes, but its length is {file.Length}");
+            CaseContext.Require(
+                content.Length == file.Length,
+                $"'{file.Path}' has {content.Length} bytes, but its length is {file.Length}"
+            );
             tree.Add(file.Path, new Entry(file, content.ToArray()));
         }
 

@@ -88,5 +88,10 @@ public sealed class TaskExecTests
 
     private static string TextOf(ExecOutput output) => Encoding.UTF8.GetString(output.Data.Span);
 
-    private Task<TestManager> StartAsync() => TestManager.StartAsync(others: [TaskStreams.BindService(_execs)]);
+    private async Task<TestManager> StartAsync()
+    {
+        TestManager manager = await TestManager.StartAsync(others: [TaskStreams.BindService(_execs)]);
+        manager.Time.IsPaused = true;
+        return manager;
+    }
 }

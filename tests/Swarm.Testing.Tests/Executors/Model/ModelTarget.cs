@@ -19,8 +19,7 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Mo
     public ConformanceFeatures Features => fault == Fault.ReportsLostWorkAsSuccess ? features & ~ConformanceFeatures.Adoption : features;
 
     // With fewer features, the fault can be correct behaviour.
-    public TimeSpan Timeout =>
-        TimeSpan.FromSeconds(fault == Fault.None || features != Modeled ? TestLimits.HangSeconds : 1);
+    public TimeSpan Timeout => TimeSpan.FromSeconds(fault == Fault.None || features != Modeled ? TestLimits.HangSeconds : 1);
 
     public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ModelExecutor(_world, fault, ++_epoch));
 
