@@ -151,7 +151,8 @@ public static class SwarmNodeServiceCollectionExtensions
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "the node has no executor and no work. Add a queue, other work, the broadcast or an executor to the result of AddSwarmNode(…)."
+                "the node has no executor and no work. Call UseDockerExecutor() or UseProcessExecutor() on the result of AddSwarmNode(…), "
+                    + "or add a queue, other work or the broadcast."
             );
         }
 

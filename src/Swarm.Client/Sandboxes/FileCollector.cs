@@ -85,6 +85,6 @@ internal sealed class FileCollector(RunOptions options)
             Files[path] = content;
         }
 
-        return file.Kind == TaskFileKind.Other ? LocalFiles.LinkReason : null;
+        return LocalFiles.FindSkipReason(file);
     }
 }

@@ -7,7 +7,7 @@ namespace Swarm.Client;
 /// <summary>Moves task files to and from the caller's disk. Names that come from a task are untrusted.</summary>
 internal static class LocalFiles
 {
-    public const string LinkReason = "it is a link or a special file";
+    public const string LinkReason = "it is a link or a special file, or is unreadable or nested too deeply";
 
     private const UnixFileMode OwnerAccess = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode ExecutableMode = (UnixFileMode)0b111_101_101;
@@ -68,12 +68,21 @@ internal static class LocalFiles
         }
     }
 
+    public static string? FindSkipReason(TaskFile file) =>
+        file.Kind switch
+        {
+            TaskFileKind.Other when file.Path.Contains('\uFFFD', StringComparison.Ordinal) =>
+                "its path contains invalid UTF-8 or U+FFFD, so this entry may stand for several files",
+            TaskFileKind.Other => LinkReason,
+            _ => null,
+        };
+
     /// <summary>Saves a downloaded file below a root, and returns null or the reason why it was skipped.</summary>
     public static async Task<string?> SaveAsync(TaskFile file, string root, CancellationToken cancellationToken)
     {
-        if (file.Kind == TaskFileKind.Other)
+        if (FindSkipReason(file) is { } reason)
         {
-            return LinkReason;
+            return reason;
         }
 
         string target = Path.GetFullPath(root);

@@ -10,6 +10,6 @@ public enum TaskFileKind
     /// <summary>A directory.</summary>
     Directory,
 
-    /// <summary>A link, device, socket or pipe. It is listed, but never followed or copied.</summary>
+    /// <summary>A link, device, socket or pipe, or an unreadable entry. It is listed, but never followed or copied.</summary>
     Other,
 }

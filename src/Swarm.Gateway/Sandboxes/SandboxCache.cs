@@ -59,8 +59,11 @@ internal sealed class SandboxCache(
     private static Sandbox RequireRunning(Sandbox sandbox) =>
         sandbox.State switch
         {
-            SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException(),
-            SandboxState.Pending or SandboxState.Starting => throw new SwarmException(SwarmErrorCode.Unavailable, "it is still starting"),
+            SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException($"it has stopped: {sandbox.Info.Message}"),
+            SandboxState.Pending or SandboxState.Starting => throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"it is still starting: {sandbox.Info.Message}"
+            ),
             _ => sandbox,
         };
 

@@ -26,6 +26,7 @@ internal sealed class SandboxProxy : IDisposable
     private const string HostSuffix = ".sandbox.invalid";
 
     private static readonly TimeSpan MaxStartWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxExplanationWait = TimeSpan.FromSeconds(2);
 
     // YARP's default timeout would disconnect a quiet terminal after 100 seconds.
     private static readonly ForwarderRequestConfig RequestConfig = new()
@@ -34,6 +35,7 @@ internal sealed class SandboxProxy : IDisposable
         ActivityTimeout = TimeSpan.FromMinutes(30),
     };
 
+    private readonly SandboxOperations _sandboxes;
     private readonly int _port;
     private readonly SandboxProxyOptions _options;
     private readonly TimeProvider _time;
@@ -53,6 +55,7 @@ internal sealed class SandboxProxy : IDisposable
     )
     {
         ILoggerFactory loggers = services.GetRequiredService<ILoggerFactory>();
+        _sandboxes = client.Sandboxes;
         _port = port;
         _options = options;
         _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
@@ -126,7 +129,8 @@ internal sealed class SandboxProxy : IDisposable
             {
                 (int status, string message) = Describe(e);
                 LogLevel level = status >= StatusCodes.Status500InternalServerError ? LogLevel.Warning : LogLevel.Information;
-                GatewayLog.SandboxRequestFailed(_logger, level, id, status, e.Message);
+                string reason = e is TimeoutException ? $"{e.Message} {await FindStatusAsync(id)}" : e.Message;
+                GatewayLog.SandboxRequestFailed(_logger, level, id, status, reason);
                 await RespondAsync(context, status, message);
             }
         }
@@ -189,6 +193,19 @@ internal sealed class SandboxProxy : IDisposable
         return response.WriteAsync(message, context.RequestAborted);
     }
 
+    private async Task<string> FindStatusAsync(string id)
+    {
+        using var limit = new CancellationTokenSource(MaxExplanationWait, _time);
+        try
+        {
+            return await _sandboxes.FindAsync(id, limit.Token) is { } sandbox ? $"It is {sandbox.State}: {sandbox.Info.Message}" : "";
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            return "Its status is unavailable.";
+        }
+    }
+
     private string? FindRefusal(HttpRequest request)
     {
         // A service worker outlives its sandbox, and would intercept the traffic of the next one at the same URL.
@@ -229,6 +246,12 @@ internal sealed class SandboxProxy : IDisposable
             {
                 if (context.Response.StatusCode is StatusCodes.Status502BadGateway or < StatusCodes.Status400BadRequest)
                 {
+                    if (error == ForwarderError.UpgradeResponseDestination)
+                    {
+                        // YARP has already copied the sandbox's reason phrase and headers.
+                        context.Response.Clear();
+                    }
+
                     await RespondAsync(context, StatusCodes.Status502BadGateway, "The sandbox did not send a valid response.");
                 }
 

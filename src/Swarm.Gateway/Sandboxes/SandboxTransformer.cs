@@ -22,6 +22,7 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
 
     // The hash separates the sandboxes of users who share a browser.
     private readonly string _cookiePrefix = $"sandbox.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 8)}.";
+    private bool _isUpgrade;
 
     public override async ValueTask TransformRequestAsync(
         HttpContext httpContext,
@@ -32,6 +33,7 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
     {
         await base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
         HttpRequest request = httpContext.Request;
+        _isUpgrade = request.Headers.Upgrade.Count > 0 || HttpMethods.IsConnect(request.Method);
         proxyRequest.RequestUri = new Uri(destinationPrefix + RemoveAccessToken(RequestTarget.Get(httpContext, path)), in Verbatim);
 
         // The query of a referring page can hold a token or a login code.
@@ -73,6 +75,18 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
             return ValueTask.FromResult(false);
         }
 
+        int status = (int)proxyResponse.StatusCode;
+        if (status < StatusCodes.Status200OK && !(status == StatusCodes.Status101SwitchingProtocols && _isUpgrade))
+        {
+            throw new HttpRequestException($"The sandbox responded with the unexpected status {status}.");
+        }
+
+        if (status == StatusCodes.Status204NoContent)
+        {
+            proxyResponse.Content.Headers.Remove(HeaderNames.ContentLength);
+        }
+
+        EncodeFileName(proxyResponse.Content.Headers);
         IHeaderDictionary headers = httpContext.Response.Headers;
         foreach (string cookie in Take(proxyResponse.Headers, HeaderNames.SetCookie))
         {
@@ -121,6 +135,20 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
         return values;
     }
 
+    // Kestrel rejects non-ASCII headers. They arrive as Latin-1, so each character is one byte of the UTF-8 name.
+    private static void EncodeFileName(HttpContentHeaders headers)
+    {
+        if (Take(headers, HeaderNames.ContentDisposition) is [string value, ..])
+        {
+            string encoded = string.Concat(value.Select(static c => char.IsAscii(c) ? char.ToString(c) : Uri.HexEscape(c)));
+            headers.TryAddWithoutValidation(HeaderNames.ContentDisposition, encoded);
+            if (encoded != value && headers.ContentDisposition is { FileName: { } name } disposition)
+            {
+                disposition.FileNameStar ??= Uri.UnescapeDataString(name.Trim('"'));
+            }
+        }
+    }
+
     private static string RemoveAccessToken(string target)
     {
         if (target.Split('?', 2) is not [string resource, string query])
@@ -153,13 +181,10 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
 
     private string RewriteLocation(string location, HostString host)
     {
-        if (location is ['/'] or ['/', not '/', ..])
-        {
-            return AddPrefix(location);
-        }
-
+        // Resolve dot segments before checking the prefix. Browsers would treat a backslash as a slash.
+        var current = new Uri($"http://localhost:{port}{prefix}{path.ToUriComponent()}");
         return
-            Uri.TryCreate(location, UriKind.Absolute, out Uri? url)
+            Uri.TryCreate(current, location.Replace("\\", "%5C", StringComparison.Ordinal), out Uri? url)
             && url.Scheme is "http" or "https"
             && (url.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase) || (url.IsLoopback && url.Port == port))
             ? AddPrefix(url.PathAndQuery + url.Fragment)

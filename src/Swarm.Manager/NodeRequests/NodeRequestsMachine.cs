@@ -214,7 +214,8 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
     {
         _calls.Remove(call.Id);
         bool isUnsupported = call.State == ImageCallState.Pending && !_nodes.ContainsKey(call.NodeId);
-        Outputs.Add(new ImageCallFailure(call.Id, CreateImagesError(isUnsupported)));
+        bool isReady = _view?.Get<Node>(call.NodeId)?.Status?.State == NodeStatus.Types.State.Ready;
+        Outputs.Add(new ImageCallFailure(call.Id, isReady ? CreateImagesError(isUnsupported) : NotConnected()));
     }
 
     // A node receives one message at a time.

@@ -78,6 +78,15 @@ internal sealed class ArchiveTransfer : IDisposable
         }
 
         string message = EngineAccess.GetMessage(api);
+        if (EngineTexts.FindOverwrittenDirectory(message) is { } directory)
+        {
+            return new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"cannot write '{directory}': it is a directory. Include the file name in the path",
+                error
+            );
+        }
+
         bool isFull = EngineTexts.IsNoSpace(message) || EngineTexts.IsOverQuota(message);
         return new SwarmException(
             isFull ? SwarmErrorCode.ResourceExhausted : SwarmErrorCode.InvalidArgument,

@@ -4,6 +4,7 @@ using System.Text;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Archives;
+using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Exec;
 
@@ -21,6 +22,8 @@ internal sealed class DockerCommand(
     /// may never send end-of-file. Only what fits in the program's pipe is safe.
     /// </summary>
     public const char FragileInputMark = '!';
+
+    private volatile bool _isKilled;
 
     public string Id => hasFragileInput ? FragileInputMark + process.Handle : process.Handle;
 
@@ -41,7 +44,9 @@ internal sealed class DockerCommand(
             {
                 // The engine reports the reason as output.
                 string reason = await streams.ReadAsync(stop) is { } chunk ? Encoding.UTF8.GetString(chunk.Data.Span) : "";
-                throw new TaskControllerException($"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}");
+                throw new TaskControllerException(
+                    EngineTexts.ExplainMissingProgram(reason) ?? $"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}"
+                );
             }
 
             bool isBuffered = await ExecConnection.IsBufferedAsync(streams.SendInputAsync(input), input.Length, target.Services.Time);
@@ -82,10 +87,17 @@ internal sealed class DockerCommand(
             throw new TaskExitException(ExecConnection.InputLost);
         }
 
-        return await process.WaitAsync(cancellationToken);
+        int exitCode = await process.WaitAsync(cancellationToken);
+        return exitCode == ContainerExitStatus.Killed && !_isKilled && await process.ExplainKillAsync(cancellationToken) is { } cause
+            ? throw cause
+            : exitCode;
     }
 
-    public Task KillAsync(CancellationToken cancellationToken = default) => transfers.PreemptAsync(process.KillAsync(cancellationToken));
+    public Task KillAsync(CancellationToken cancellationToken = default)
+    {
+        _isKilled = true;
+        return transfers.PreemptAsync(process.KillAsync(cancellationToken));
+    }
 
     public ValueTask DisposeAsync()
     {

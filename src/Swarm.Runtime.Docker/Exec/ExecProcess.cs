@@ -25,6 +25,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
 
     private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OutOfMemoryWindow = TimeSpan.FromSeconds(5);
 
     // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker.
     private static readonly string SignalScript = """
@@ -35,6 +36,8 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
             done <"$process/environ"
         done 2>/dev/null
         """.ReplaceLineEndings("\n");
+
+    private readonly DateTimeOffset _knownSince = target.Services.Time.GetUtcNow();
 
     public string ExecId => execId;
 
@@ -94,6 +97,37 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     // The output can end a moment before the engine knows the exit code.
     public async Task<int> WaitAsync(CancellationToken stop) =>
         (int)((await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop))?.ExitCode ?? ContainerExitStatus.Killed);
+
+    /// <summary>Finds out why the process just exited with 137. Returns null if neither memory nor its container is the cause.</summary>
+    public async Task<TaskExitException?> ExplainKillAsync(CancellationToken stop)
+    {
+        // The event names no process, so an older one belongs to something else.
+        DateTimeOffset now = Services.Time.GetUtcNow();
+        DateTimeOffset since = now - _knownSince < OutOfMemoryWindow ? _knownSince : now - OutOfMemoryWindow;
+        EngineSession session = await Services.Access.ConnectAsync(stop);
+        using var limit = new CancellationTokenSource(OutOfMemoryWindow, Services.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+        try
+        {
+            if (await OutOfMemory.HappenedAsync(session, target.Container.ID, since, now, either.Token))
+            {
+                return new TaskExitException(ContainerExitStatus.Killed, "the sandbox ran out of memory") { IsOutOfMemory = true };
+            }
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            // The engine's clock is behind, so it is still waiting for the period to end.
+        }
+
+        // A container stops a moment after its commands. The wait above has given it that time.
+        ContainerInspectResponse? state = await Services.InspectAsync(target.Container.ID, stop);
+        if (ContainerExitStatus.IsRemoved(state))
+        {
+            return new TaskExitException("the sandbox's container was removed");
+        }
+
+        return state is { State.Running: true } ? null : new TaskExitException("the sandbox stopped") { IsEvicted = true };
+    }
 
     /// <summary>Gives the process a moment to exit, and returns whether it did.</summary>
     public async Task<bool> WaitBrieflyAsync(CancellationToken stop)

@@ -160,6 +160,17 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         }
     }
 
+    // The init process starts even if the program is missing, so the task would briefly appear to be running.
+    private async Task RequireProgramAsync(CancellationToken stop)
+    {
+        using ArchiveTransfer transfer = _transfers.Begin(stop);
+        using ContainerArchive archive = await OpenArchiveAsync(transfer, stop);
+        if (await archive.FindMissingProgramAsync() is { } program)
+        {
+            throw new TaskControllerException(EngineTexts.DescribeMissingProgram(program));
+        }
+    }
+
     // gVisor mounts its own tmpfs over an empty /tmp, where the engine could not copy files.
     private async Task KeepTmpVisibleAsync(HostConfig? host, CancellationToken stop)
     {

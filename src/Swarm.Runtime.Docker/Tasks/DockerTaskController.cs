@@ -135,6 +135,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                         await CopiedFiles.CopyAsync(services.Access, _container.Id!, plan.Files, _task.Spec.Container.ReadOnly, stop);
                     }
 
+                    if (IsStandalone && host is { Init: true })
+                    {
+                        await RequireProgramAsync(stop);
+                    }
+
                     // Somebody may have removed a network of the engine since the container was created.
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
                     await services.Egress.EnforceAsync(_task, dependencies, stop);

@@ -216,7 +216,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 throw ContainerExitStatus.Removed(Name);
             }
 
-            throw new TaskControllerException($"{SwarmKitTexts.ContainerNotStarted}: {EngineAccess.GetMessage(e)}", e);
+            string message = EngineAccess.GetMessage(e);
+            string? missing = TaskSettings.IsStandalone(task) ? EngineTexts.ExplainMissingProgram(message) : null;
+            throw new TaskControllerException(missing ?? $"{SwarmKitTexts.ContainerNotStarted}: {message}", e);
         }
         finally
         {

@@ -25,6 +25,9 @@ internal sealed class FilePrefixStream(SafeFileHandle file, long length) : Strea
     public override int Read(byte[] buffer, int offset, int count) =>
         Limit(count) == 0 ? 0 : Advance(RandomAccess.Read(file, buffer.AsSpan(offset, Limit(count)), _position));
 
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         int count = Limit(buffer.Length);

@@ -17,6 +17,7 @@ public interface ITaskCommand : IAsyncDisposable
     /// <summary>Waits for the program to exit. Read the output first. Processes that it left in the background keep running.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The exit code, or 128 plus the number of the signal that killed it.</returns>
+    /// <exception cref="TaskExitException">The program ran out of memory, or its task stopped or was lost.</exception>
     Task<int> WaitAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Kills the program and its child processes. Does nothing if it has exited.</summary>

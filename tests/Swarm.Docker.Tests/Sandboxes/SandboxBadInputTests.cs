@@ -185,6 +185,57 @@ public sealed class SandboxBadInputTests
             }
         );
 
+    [Fact]
+    public Task MistypedProgramOrPath_IsExplained() =>
+        WithBystanderAsync(
+            static async (_, app) =>
+            {
+                SandboxBuilder typo = Sandbox.Image(Image).Command("echo hi");
+                (await app.Client.RunAsync(typo)).Expect(static r => Has(r.Message, "the image has no program 'echo hi'. Pass"));
+                var stopped = await Assert.ThrowsAsync<SandboxStoppedException>(() => app.Client.Sandboxes.GetOrCreateAsync("typo", typo));
+                Assert.Equal(RunOutcome.FailedToStart, stopped.Outcome);
+                await app.Client.Sandboxes.RemoveAsync("typo");
+
+                Sandbox sandbox = (await app.Client.Sandboxes.FindAsync("bystander"))!;
+                (await sandbox.ExecAsync(["/nope"])).Expect(static r => r.Message == "the image has no program '/nope'");
+                var error = await Assert.ThrowsAsync<Swarm.Core.SwarmException>(() => sandbox.UploadAsync("/etc", "text"));
+                Assert.Contains("it is a directory", error.Message, StringComparison.Ordinal);
+            }
+        );
+
+    [Fact]
+    public Task Command_ExitCode137_TellsOutOfMemoryExitAndStopApart() =>
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                SandboxBuilder spec = lab.Shell("until [ -e /stop ]; do sleep 0.1; done").Limit(memory: "32m");
+                Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("small", spec);
+
+                RunResult greedy = await sandbox.ExecAsync(["dd", "if=/dev/zero", "of=/dev/null", "bs=256M", "count=1"]);
+                greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
+                (await sandbox.ExecAsync(["sh", "-c", "exit 137"])).ExpectExit(137);
+                (await sandbox.ExecAsync(["sh", "-c", "echo >/stop; sleep 3600"])).Expect(static r => r.Outcome == RunOutcome.Canceled);
+                await sandbox.RemoveAsync();
+            }
+        );
+
+    [Fact]
+    public Task Collect_InvalidNamesAndDeepPaths_AreSkippedWithAReason() =>
+        WithBystanderAsync(
+            static async (lab, app) =>
+            {
+                const string Script = """
+                    mkdir -p /out/d && cd /out && echo >d/f && echo >$(printf 'x\377') && echo >$(printf 'x\376') &&
+                    for i in $(seq 25); do mkdir t && mv d t/$(printf %0200d 0) && mv t d; done
+                    """;
+
+                RunResult result = await app.Client.RunAsync(lab.Shell(Script).Collect("/out"));
+
+                result.ExpectExit(0).Expect(static r => Has(r.SkippedFiles["/out/x\uFFFD"], "UTF-8"));
+                Assert.Contains(result.SkippedFiles.Keys, static path => Has(path, "/out/d/0"));
+            }
+        );
+
     private static bool Has(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
 
     private static Task WithBystanderAsync(Func<SandboxLab, EmbeddedApplication, Task> test, PrivateEngineOptions? options = null) =>

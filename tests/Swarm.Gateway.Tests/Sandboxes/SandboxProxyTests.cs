@@ -53,6 +53,10 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
     [InlineData("?q=1", "/labs/a/?q=1")]
     [InlineData("/?Location=/login", "/labs/a/login")]
     [InlineData("/?Location=/labs/a/login", "/labs/a/login")]
+    [InlineData("/?Location=/../admin", "/labs/a/admin")]
+    [InlineData("/?Location=/%252e%252e/admin", "/labs/a/admin")]
+    [InlineData("/?Location=/labs/a/../../admin", "/labs/a/admin")]
+    [InlineData("/?Location=../../admin", "/labs/a/admin")]
     [InlineData("/?Location=/labs/ab", "/labs/a/labs/ab")]
     [InlineData("/?Location=http://localhost/login", "/labs/a/login")]
     [InlineData("/?Location=https://example.com/", "https://example.com/")]
@@ -119,6 +123,22 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
         Assert.Equal(1, sandbox.Users);
         socket.Abort();
         await Eventually.TrueAsync(() => sandbox.Users == 0);
+    }
+
+    [Theory]
+    [InlineData("204 Empty\r\nContent-Length: 2", "Empty", null)]
+    [InlineData("099 X", "Bad Gateway", null)]
+    [InlineData("101 X\r\nUpgrade: websocket\r\nConnection: upgrade", "Bad Gateway", null)]
+    [InlineData("200 OK\r\nContent-Disposition: attachment; filename=\"é.txt\"", "OK", "é.txt")]
+    public async Task UnusualResponse_IsRepairedOrRejected(string head, string reason, string? fileName)
+    {
+        _http.BaseAddress = await site.StartAsync(app => app.MapSandboxProxy("/", _ => "a", CreateAsync, port: 83).AllowAnonymous());
+
+        using HttpResponseMessage response = await _http.GetAsync("/?" + Uri.EscapeDataString(head));
+
+        Assert.Equal(reason, response.ReasonPhrase);
+        Assert.Empty(response.Headers.Upgrade);
+        Assert.Equal(fileName, response.Content.Headers.ContentDisposition?.FileNameStar);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
 using System.Net.WebSockets;
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -84,10 +85,18 @@ public sealed class SandboxSite : IAsyncLifetime
         }
     }
 
+    private static async Task RespondWithQueryAsync(TaskConnection connection)
+    {
+        using var reader = new StreamReader(connection, leaveOpen: true);
+        string head = Uri.UnescapeDataString((await reader.ReadLineAsync())!.Split(' ')[1]["/?".Length..]);
+        await connection.WriteAsync(Encoding.UTF8.GetBytes($"HTTP/1.1 {head}\r\nConnection: close\r\n\r\n"));
+    }
+
     private Task<int> Serve(FakeProcess process)
     {
         process.Listen(80, RelayAsync);
         process.Listen(81, _ => Task.FromResult(process.RunOutOfMemory()));
+        process.Listen(83, RespondWithQueryAsync);
         return process.RunUntilKilledAsync();
     }
 

@@ -70,6 +70,25 @@ public sealed class ImageRequestsMachineTests
         Assert.Contains("use 'docker load'", Failure(id).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(State.Unknown)]
+    [InlineData(State.Disconnected)]
+    public void StartImages_ConnectingNode_WaitsBriefly(State state)
+    {
+        PutNode("early", state);
+        PutNode("late", state);
+        _machine.StartLeading(_state.View, _state.Now);
+        string early = Start("early");
+        string late = Start("late");
+
+        _machine.Follow(1, "early", _state.Now);
+        _machine.ConnectCall(early, "early");
+        _machine.OnTimer(_state.Now + _options.NodeConnectTimeout);
+        Drain();
+
+        Assert.Contains("is not connected", Failure(late).Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void StopLeading_RequestIsWaiting_Fails()
     {

@@ -32,6 +32,15 @@ public sealed class IsolationPlacementTests
         Assert.Null(Check());
     }
 
+    [Fact]
+    public void UnreachableEngine_NamesDocker()
+    {
+        _service.Container(static c => c.Privileged());
+        _node.Description = null;
+
+        Assert.Contains("cannot reach Docker", Check()!.Text, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(null, "", "ci", false)]
     [InlineData(null, "ci", "ci", true)]

@@ -45,13 +45,14 @@ internal sealed partial class NodeRequestsMachine
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node has no images, because it does not run containers");
         }
 
-        return _nodes.ContainsKey(node.Id) || node.Status?.State == Api.NodeStatus.Types.State.Ready
-            ? Start(new ImageCall(ids.NewId(), node.Id), now)
-            : throw new SwarmException(
-                SwarmErrorCode.Unavailable,
-                "the node is not connected. Repeat the request for this node when it is READY again"
-            );
+        // A node that has just started is not READY yet, and is even DOWN if it had shut down cleanly.
+        bool mayConnect =
+            node.Status is not { State: Api.NodeStatus.Types.State.Down } || node.Status.GetReason() == StatusReason.NodeStopping;
+        return mayConnect || _nodes.ContainsKey(node.Id) ? Start(new ImageCall(ids.NewId(), node.Id), now) : throw NotConnected();
     }
+
+    private static SwarmException NotConnected() =>
+        new(SwarmErrorCode.Unavailable, "the node is not connected. Repeat the request for this node when it is READY again");
 
     private static SwarmException CreateImagesError(bool isUnsupported) =>
         isUnsupported

@@ -33,11 +33,23 @@ internal static class OutOfMemory
             return state.OOMKilled;
         }
 
+        return await HappenedAsync(session, container.ID, started, finished, stop);
+    }
+
+    /// <summary>Checks whether the kernel killed any of a container's processes in a period. Waits for a late event.</summary>
+    public static async Task<bool> HappenedAsync(
+        EngineSession session,
+        string containerId,
+        DateTimeOffset started,
+        DateTimeOffset finished,
+        CancellationToken stop
+    )
+    {
         var desired = new ContainerEventsParameters
         {
             Since = EngineAccess.FormatTime(started),
             Until = EngineAccess.FormatTime(finished + MaxEventDelay),
-            Filters = EngineAccess.Filters(("container", [container.ID]), ("event", ["oom"])),
+            Filters = EngineAccess.Filters(("container", [containerId]), ("event", ["oom"])),
         };
         try
         {
@@ -45,7 +57,7 @@ internal static class OutOfMemory
             await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618
             using var reader = new StreamReader(stream);
-            return await reader.ReadLineAsync(stop) is { Length: > 0 } line && EngineEvent.Parse(line).ContainerId == container.ID;
+            return await reader.ReadLineAsync(stop) is { Length: > 0 } line && EngineEvent.Parse(line).ContainerId == containerId;
         }
         catch (Exception e) when (e is DockerApiException or JsonException || EngineAccess.IsUnreachable(e))
         {
