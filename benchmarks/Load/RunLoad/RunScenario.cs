@@ -23,7 +23,11 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
         var node = builder.Services.AddSwarmNode(options => options.StateDirectory = Path.Combine(state, "node"));
         if (engine is null)
         {
-            node.UseProcessExecutor(options => options.StateDirectory = Path.Combine(state, "process"));
+            node.UseProcessExecutor(options =>
+            {
+                options.StateDirectory = Path.Combine(state, "process");
+                options.CgroupDirectory = Environment.GetEnvironmentVariable("SWARM_BENCH_CGROUP");
+            });
         }
         else
         {
@@ -64,9 +68,11 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
     {
         var comparison = new RunComparison(rounds, () => WaitForDirectoriesAsync(Path.Combine(state, "process", "tasks"), 0), stop)
         {
-            Samples = 100,
+            Samples = 30,
             BatchSize = 600,
-            WarmUpRounds = 2,
+
+            // The JIT compiler keeps one core busy for the first few thousand runs.
+            WarmUpRounds = 5,
         };
         return comparison.RunAsync(new("Process.Start", StartAsync), ThroughSwarm(swarm, Sandbox.Process(Shell, "-c", Script)));
 

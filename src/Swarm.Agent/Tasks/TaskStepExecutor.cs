@@ -130,7 +130,14 @@ internal sealed class TaskStepExecutor(
         if (await (Supervisor?.SaveAsync(value) ?? writer.WriteAsync(new TaskStateWrite(Id, value))))
         {
             machine.Saved(value);
-            StatusSaved();
+            if (Supervisor is { } supervisor)
+            {
+                supervisor.Report(StatusSaved);
+            }
+            else
+            {
+                StatusSaved();
+            }
         }
     }
 

@@ -123,7 +123,7 @@ public partial class Sandbox
         }
         catch (Exception e) when (options.Id is null && e is not SandboxStoppedException)
         {
-            await _session.CleanUpAsync(token => CancelCommandAsync(start.Id, token));
+            await _session.BestEffortAsync(token => CancelCommandAsync(start.Id, token));
             throw;
         }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Contracts;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -54,6 +55,7 @@ public sealed class SandboxBuilder
     /// <param name="program">A path, or a name to look up in <c>PATH</c>.</param>
     /// <param name="arguments">Its arguments.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Command(string program, params string[] arguments) =>
         Change(c => c.Command([program, .. arguments]), p => p.Command(program, arguments));
 
@@ -61,22 +63,26 @@ public sealed class SandboxBuilder
     /// <param name="name">The name.</param>
     /// <param name="value">The value. It is stored in the cluster, so pass large or secret data as a file instead.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Env(string name, string value) => Change(c => c.Env(name, value), p => p.Env(name, value));
 
     /// <summary>Sets the working directory. Default: the image's, or a new directory for a process.</summary>
     /// <param name="path">An absolute path.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Directory(string path) => Change(c => c.Change(spec => spec.Dir = path), p => p.Directory(path));
 
     /// <summary>Sets the user. Default: the image's, or the process executor's.</summary>
     /// <param name="user">A name or uid, with an optional <c>:group</c>.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder User(string user) => Change(c => c.User(user), p => p.User(user));
 
     /// <summary>Adds a text file before the program starts.</summary>
     /// <param name="path">An absolute path, or one relative to the working directory. Missing directories are created.</param>
     /// <param name="content">The text, which is written as UTF-8.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder File(string path, string content) => File(path, Encoding.UTF8.GetBytes(content));
 
     /// <summary>Adds a file before the program starts.</summary>
@@ -84,6 +90,7 @@ public sealed class SandboxBuilder
     /// <param name="content">The bytes. They are not copied, so do not modify them.</param>
     /// <param name="executable">Whether the mode is 0755 instead of 0644.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder File(string path, byte[] content, bool executable = false)
     {
         LocalFiles.CheckTaskPath(path);
@@ -105,6 +112,7 @@ public sealed class SandboxBuilder
     /// <param name="localPath">The file or directory. It must not contain symbolic links.</param>
     /// <param name="path">Its path in the task.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Copy(string localPath, string path)
     {
         LocalFiles.CheckTaskPath(path);
@@ -115,11 +123,13 @@ public sealed class SandboxBuilder
     /// <summary>Sets a run's standard input. Default: empty.</summary>
     /// <param name="text">The text, which is sent as UTF-8.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Input(string text) => Input(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Sets a run's standard input. Default: empty.</summary>
     /// <param name="bytes">Up to 64 MiB. They are not copied, so do not modify them.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Input(ReadOnlyMemory<byte> bytes)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes.Length, TaskSettings.MaxInputBytes);
@@ -129,6 +139,7 @@ public sealed class SandboxBuilder
     /// <summary>Returns a file or a directory tree in <see cref="RunResult.Files"/> after a run.</summary>
     /// <param name="path">An absolute path, or one relative to the working directory. Wildcards are not expanded.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Collect(string path)
     {
         LocalFiles.CheckTaskPath(path);
@@ -140,28 +151,37 @@ public sealed class SandboxBuilder
     /// <param name="memory">The memory, such as <c>256m</c>. Default: 512 MiB for a container, and no limit for a process.</param>
     /// <param name="pids">The number of processes and threads in a container. Default: 256.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Limit(double? cpus = null, string? memory = null, int? pids = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(pids ?? 1, nameof(pids));
         SandboxBuilder next = Configure(task => task.Limit(cpus, memory));
+        if (memory is not null && IsContainer && next._template.Task.Resources.Limits.MemoryBytes == 0)
+        {
+            throw new ArgumentOutOfRangeException(nameof(memory), memory, "Containers always have a memory limit. Pass a size such as 2g.");
+        }
+
         return pids is { } limit ? next.Container(c => c.Change(spec => spec.PidsLimit = limit)) : next;
     }
 
     /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
     /// <returns>A new builder.</returns>
     /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    [Pure]
     public SandboxBuilder AllowInternet() => Container(static c => c.AllowInternet());
 
     /// <summary>Lets a container reach specific addresses.</summary>
     /// <param name="ranges">IPv4 or IPv6 addresses or CIDR ranges.</param>
     /// <returns>A new builder.</returns>
     /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    [Pure]
     public SandboxBuilder AllowEgress(params string[] ranges) => Container(c => c.AllowEgress(ranges));
 
     /// <summary>Adds a label that <see cref="SandboxOperations.ListAsync"/> can filter by.</summary>
     /// <param name="name">The name. The prefix <c>swarm.ext.v1.</c> is reserved.</param>
     /// <param name="value">The value.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Label(string name, string value)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -173,21 +193,29 @@ public sealed class SandboxBuilder
     /// <summary>Sets how long a run may take before its node kills it. Default: 10 minutes.</summary>
     /// <param name="timeout">The time from the program's start.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Timeout(TimeSpan timeout) => With(next => next._timeout = CheckDuration(timeout));
 
     /// <summary>Sets how much of each of a run's output streams is kept. Default: 16 MiB.</summary>
     /// <param name="bytes">From 0 to 1 GiB.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder MaxOutput(long bytes) => With(next => next._maxOutput = CheckMaxOutput(bytes));
 
     /// <summary>Sets how long a finished run's output and files stay available to callers. Default: 10 minutes.</summary>
-    /// <param name="duration">The time from the program's exit.</param>
+    /// <param name="duration">The time from the program's exit, at least 1 second. It is extended while a caller is reading.</param>
     /// <returns>A new builder.</returns>
-    public SandboxBuilder KeepResult(TimeSpan duration) => With(next => next._keepResult = CheckDuration(duration));
+    [Pure]
+    public SandboxBuilder KeepResult(TimeSpan duration)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.FromSeconds(1));
+        return With(next => next._keepResult = CheckDuration(duration));
+    }
 
     /// <summary>Makes a sandbox ready only once it accepts TCP connections. Default: once it has started, and passed any health check.</summary>
     /// <param name="port">The port, from 1 to 65,535.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder ReadyOnPort(int port)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
@@ -198,11 +226,13 @@ public sealed class SandboxBuilder
     /// <summary>Sets a sandbox's lifetime, which <see cref="Sandbox.ExtendAsync"/> can extend. Default: 1 hour.</summary>
     /// <param name="lifetime">The time from its creation or claim.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder ExpireAfter(TimeSpan lifetime) => With(next => next._lifetime = CheckDuration(lifetime));
 
     /// <summary>Removes a sandbox when nobody is using it. Default: no idle timeout.</summary>
     /// <param name="timeout">The time without activity, at least 1 second. Removal can take up to 25% longer.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder ExpireWhenIdle(TimeSpan timeout)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.FromSeconds(1));
@@ -212,22 +242,26 @@ public sealed class SandboxBuilder
     /// <summary>Sets how long to wait for a node that has room and can enforce the restrictions. Default: 1 minute.</summary>
     /// <param name="timeout">The time from the creation.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder PlacementTimeout(TimeSpan timeout) => With(next => next._placementTimeout = CheckDuration(timeout));
 
     /// <summary>Sets how long the image pull, the input transfer and the readiness check may take in total. Default: 10 minutes.</summary>
     /// <param name="timeout">The time from the placement.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder StartTimeout(TimeSpan timeout) => With(next => next._startTimeout = CheckDuration(timeout));
 
     /// <summary>Sets how long the node may be down before the task is reported as lost. Default: 2 minutes.</summary>
     /// <param name="duration">The time from when the node is marked down. Allow for a restart of your application.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder LostAfter(TimeSpan duration) => With(next => next._lostAfter = CheckDuration(duration));
 
     /// <summary>Sets other container options, such as mounts, capabilities, the runtime or the pull policy.</summary>
     /// <param name="configure">Changes the options.</param>
     /// <returns>A new builder.</returns>
     /// <exception cref="InvalidOperationException">This builder describes a process.</exception>
+    [Pure]
     public SandboxBuilder Container(Action<ContainerBuilder> configure) =>
         IsContainer
             ? Configure(task => task.Container(configure))
@@ -238,6 +272,7 @@ public sealed class SandboxBuilder
     /// <summary>Sets task options that services have too, such as constraints, reservations, networks or a custom executor.</summary>
     /// <param name="configure">Changes the options. Replicas, published ports, restarts and updates do not apply, and are rejected.</param>
     /// <returns>A new builder.</returns>
+    [Pure]
     public SandboxBuilder Configure(Action<ServiceBuilder> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);

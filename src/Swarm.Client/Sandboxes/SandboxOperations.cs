@@ -164,17 +164,29 @@ public class SandboxOperations
             spec.InputHash = await run.Inputs.HashAsync(cancellationToken);
         }
 
-        SandboxSession session = await CreateAsync(new CreateSandboxRequest { Id = options.Id ?? "", Spec = spec }, cancellationToken);
+        SandboxSession session = await (
+            options.Id is null
+                ? CreateWithoutIdAsync(spec, cancellationToken)
+                : CreateAsync(new CreateSandboxRequest { Id = options.Id, Spec = spec }, cancellationToken)
+        );
         span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
+            // The result must not expire while this caller is still reading it.
+            TimeSpan period = spec.Lifetime.ToTimeSpan() / 3;
+            await using ITimer renewal = _calls.Time.CreateTimer(
+                state => _ = session.BestEffortAsync(token => session.RenewAsync(spec.Lifetime, token)),
+                null,
+                period,
+                period
+            );
             return await AttachAsync(session, run, options, cancellationToken);
         }
         finally
         {
             if (options.Id is null)
             {
-                await session.CleanUpAsync(session.RemoveAsync);
+                await session.BestEffortAsync(session.RemoveAsync);
             }
         }
     }
@@ -252,9 +264,20 @@ public class SandboxOperations
         catch (SandboxStoppedException e) when (e.Outcome == RunOutcome.FailedToStart)
         {
             // Nobody has used it, so nothing is lost, and a brief shortage of room must not lock its user out.
-            await session.CleanUpAsync(session.RemoveAsync);
+            await session.BestEffortAsync(session.RemoveAsync);
             throw;
         }
+    }
+
+    // Only the response names the run, so a canceled caller waits briefly for it in order to remove the run.
+    private async Task<SandboxSession> CreateWithoutIdAsync(SandboxSpec spec, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var delayed = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _calls.Time);
+        using CancellationTokenRegistration registration = cancellationToken.Register(() =>
+            delayed.CancelAfter(SandboxSession.BestEffortTimeout)
+        );
+        return await CreateAsync(new CreateSandboxRequest { Spec = spec }, delayed.Token);
     }
 
     private async Task<SandboxSession> CreateAsync(CreateSandboxRequest request, CancellationToken cancellationToken) =>

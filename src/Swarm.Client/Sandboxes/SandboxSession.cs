@@ -20,7 +20,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 
     // Bounds the retries if the managers see a healthy node that this client cannot reach.
     private static readonly TimeSpan MaxUnexplainedOutage = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan BestEffortTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SandboxReference _reference = new() { Id = created.Id, TaskId = created.TaskId };
     private readonly Lock _gate = new();
@@ -48,10 +48,10 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     public Task RemoveAsync(CancellationToken cancellationToken) =>
         ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
 
-    /// <summary>Runs a cleanup step whose failure must not hide the caller's result. The cluster's own deadlines back it up.</summary>
-    public async Task CleanUpAsync(Func<CancellationToken, Task> step)
+    /// <summary>Runs a step whose failure must not hide the caller's result. The cluster's own deadlines back it up.</summary>
+    public async Task BestEffortAsync(Func<CancellationToken, Task> step)
     {
-        using var timeout = new CancellationTokenSource(CleanupTimeout, calls.Time);
+        using var timeout = new CancellationTokenSource(BestEffortTimeout, calls.Time);
         try
         {
             await step(timeout.Token);
@@ -65,6 +65,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     /// <summary>Waits for a node, and delivers the input unless another caller already has.</summary>
     public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         while (Info.State == State.Pending)
         {
             progress?.Report($"Waiting for a node: {Info.Message}");

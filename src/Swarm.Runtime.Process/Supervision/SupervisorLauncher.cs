@@ -82,8 +82,8 @@ internal static class SupervisorLauncher
                 SupervisorStartTime = ProcessTable.Read(pid)?.StartTime ?? 0,
             };
 
-            // A command cannot start again after a reboot, because its task is gone.
-            record.Save(state.Record, flushToDisk: command is null);
+            // After a reboot, the agent starts neither a command nor a held task again, so their records need not survive one.
+            record.Save(state.Record, flushToDisk: command is null && !TaskSettings.IsHeld(task));
             onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor ended before the command started"));
         }
         catch

@@ -120,6 +120,39 @@ public sealed class RunResultTests
     }
 
     [Fact]
+    public void CanceledWhileItIsBeingCreated_NeverStarts_AndLeavesNothing()
+    {
+        using var world = Create();
+        using var cancel = new CancellationTokenSource();
+
+        Assert.ThrowsAny<OperationCanceledException>(() =>
+            world.Call(c =>
+            {
+                Task<RunResult> pending = c.RunAsync(Box.Command("cat"), cancel.Token);
+                cancel.Cancel();
+                return pending;
+            })
+        );
+
+        world.RunFor(1);
+        world.AssertCleansUp();
+        Assert.Empty(world.Started);
+    }
+
+    [Fact]
+    public void ReaderIsSlowerThanKeepResult_StillGetsTheResult()
+    {
+        using var world = Create();
+        using var slow = new SlowStream(world.Machines[0].Host.Time);
+        SandboxBuilder run = Box.Command("cat", "/a").File("/a", "text").Collect("/a").KeepResult(Seconds(3));
+
+        RunResult result = world.Call(c => c.RunAsync(run, new RunOptions { StandardOutput = slow }));
+
+        RunAssert.Is(RunOutcome.Exited, result, "text");
+        Assert.Equal("text"u8.ToArray(), result.Files["/a"]);
+    }
+
+    [Fact]
     public void UnavailableRuntime_NeverRuns()
     {
         using var world = Create();
@@ -324,5 +357,10 @@ public sealed class RunResultTests
         public TaskCompletionSource Resume { get; } = new();
 
         public override Task FlushAsync(CancellationToken cancellationToken) => Resume.Task;
+    }
+
+    private sealed class SlowStream(TimeProvider time) : MemoryStream
+    {
+        public override Task FlushAsync(CancellationToken cancellationToken) => Task.Delay(Seconds(60), time, cancellationToken);
     }
 }

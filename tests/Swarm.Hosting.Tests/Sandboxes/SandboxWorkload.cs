@@ -228,6 +228,11 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
                 bool isOutage = error is SwarmException e && (CallRetry.IsUnavailable(e) || e.Code == SwarmErrorCode.DeadlineExceeded);
                 bool wasEvicted =
                     error is SwarmException && world.Machines.Exists(m => m.Host == attempt.Caller && m.LostAt >= operation.CreatedAt);
+                // A caller whose clock is far behind cannot validate the managers' certificates.
+                isOutage |=
+                    error is SwarmException
+                    && error.Message.Contains("certificate", StringComparison.Ordinal)
+                    && world.Machines.Exists(m => m.Host == attempt.Caller && m.StalledAt >= operation.CreatedAt);
                 if (!isOutage && !wasEvicted && !attempt.Caller.Crashed)
                 {
                     throw new BrokenRuleException(Describe(operation, $"is {attempt.Result.Status}: {error}"));

@@ -43,13 +43,15 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     [Fact]
     public void NodeReserved_OtherTasksLeave_UntilItIsReleased()
     {
-        string id = StartZoned();
+        _world.AddNodes(1);
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
+        _world.RunAgents();
         _world.SetLabel("n1", ReservedNodes.Label, "untrusted");
         _world.Advance(10);
 
         Assert.Empty(_world.Running(id));
         string reason = _world.MustRunIn(id, 1).Status.Err;
-Assert.True(reason.Contains("reserved for 'untrusted' on 1 node", StringComparison.Ordinal), reason);
+        Assert.True(reason.Contains("reserved for 'untrusted' on 1 node", StringComparison.Ordinal), reason);
 
         _world.SetLabel("n1", ReservedNodes.Label, "");
         _world.Advance(10);

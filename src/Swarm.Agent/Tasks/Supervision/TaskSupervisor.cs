@@ -26,6 +26,7 @@ internal sealed class TaskSupervisor(
 )
 {
     private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CommandStartTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ProgramRecord _record = data.IsEmpty
@@ -37,6 +38,7 @@ internal sealed class TaskSupervisor(
     private InputDelivery? _delivery;
     private StoredTask _latest = new(machine.Task, machine.Status, !machine.IsUnassigned);
     private bool _isCheckpointDue;
+    private bool _isReportDue;
 
     /// <summary>Gets the main program. Available after <see cref="BeginAsync"/>.</summary>
     public MainProgram Program { get; private set; } = null!;
@@ -153,6 +155,21 @@ internal sealed class TaskSupervisor(
         await blobs.DeleteAsync(name: null);
     }
 
+    /// <summary>Reports the saved status, or postpones that while a run is starting.</summary>
+    public void Report(Action report)
+    {
+        if (Program.Output is null || machine.SavedStatus.State >= TaskState.Running)
+        {
+            _isReportDue = false;
+            report();
+        }
+        else if (!_isReportDue)
+        {
+            _isReportDue = true;
+            scope.Own(ReportLaterAsync(report));
+        }
+    }
+
     private ProgramOutput GetOutput(string commandId) =>
         commandId.Length > 0
             ? _commands!.Get(commandId)
@@ -198,6 +215,16 @@ internal sealed class TaskSupervisor(
             isSaved = !scope.IsStopped && !Program.IsStopping && await WriteAsync();
         });
         return isSaved;
+    }
+
+    // Most runs pass through their early states within milliseconds, and each report would cost a Raft log entry.
+    private async Task ReportLaterAsync(Action report)
+    {
+        if (!await scope.UntilAsync(() => !_isReportDue, ReportDelay))
+        {
+            _isReportDue = false;
+            report();
+        }
     }
 
     private async Task CheckpointAsync()

@@ -65,6 +65,10 @@ internal sealed class TaskReaper : IController
                 EnqueueAll(head.TasksByService(service.Id).Where(t => t.Id == id), head);
             }
         }
+        else if (change.New is Node { Status.State: NodeStatus.Types.State.Down } node)
+        {
+            EnqueueAll(head.TasksByServiceAndNode("", node.Id), head);
+        }
         else if (change.New is Cluster)
         {
             long limit = LimitOf(head);
@@ -112,9 +116,16 @@ internal sealed class TaskReaper : IController
     {
         TaskState state = task.ObservedState();
         return task.DesiredState == TaskState.Remove
-            ? state is < TaskState.Assigned or >= TaskState.Complete
+            ? state is < TaskState.Assigned or >= TaskState.Complete || IsAbandoned(task, head)
             : state == TaskState.Orphaned && (task.ServiceId.Length == 0 || head.Get<Service>(task.ServiceId) is null);
     }
+
+    // The node may never return. If it does, it removes the tasks that it is no longer assigned. Addresses and volumes must not be
+    // reused before then.
+    private static bool IsAbandoned(ClusterTask task, IStoreReader head) =>
+        TaskSettings.IsStandalone(task)
+        && task.Networks.Count + task.Volumes.Count == 0
+        && head.Get<Node>(task.NodeId) is { Status.State: NodeStatus.Types.State.Down };
 
     private static bool HasFailedUpdate(Service service) =>
         service.UpdateStatus is { State: not (UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Completed) };
