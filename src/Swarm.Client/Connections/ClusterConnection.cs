@@ -20,6 +20,10 @@ public sealed class ClusterConnection : IRpcConnection
     // A search can wait for each manager that does not respond. So most reads of an earlier state do without it.
     private const int ReadsForEachSearch = 10;
 
+    // An address can leave the list while its manager is healthy, for example when a host name gives way to an IP address. Closing its
+    // connection right away would abort calls and tunnels.
+    private const int MaxFormerConnections = 16;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, IRpcConnection> _connections = new(StringComparer.Ordinal);
     private readonly IRpcConnector _connector;
@@ -32,7 +36,7 @@ public sealed class ClusterConnection : IRpcConnection
     /// <param name="connector">Connects to one manager.</param>
     /// <param name="managers">
     /// Returns the addresses of the managers, as HOST:PORT. It is called for each call, on any thread. If it throws, the call fails with
-    /// this exception. Connections to managers that are no longer in the list are closed.
+    /// this exception. Connections to managers that are no longer in the list are closed once there are more than 16.
     /// </param>
     public ClusterConnection(IRpcConnector connector, Func<IReadOnlyList<string>> managers)
     {
@@ -128,7 +132,7 @@ public sealed class ClusterConnection : IRpcConnection
     // Call this with the lock.
     private void CloseUnknown(IReadOnlyList<string> all)
     {
-        if (_connections.Count <= all.Count)
+        if (_connections.Count <= all.Count + MaxFormerConnections)
         {
             return;
         }

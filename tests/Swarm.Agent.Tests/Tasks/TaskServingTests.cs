@@ -20,6 +20,7 @@ using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 namespace Swarm.Agent.Tests;
 
 /// <summary>Tests input delivery, captured output and commands, with a client that is wired directly to the task.</summary>
+#pragma warning disable CA1001 // The stores are in memory.
 public sealed class TaskServingTests
 {
     private static readonly CancellationToken None = CancellationToken.None;

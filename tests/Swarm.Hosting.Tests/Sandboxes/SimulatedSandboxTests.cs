@@ -9,10 +9,12 @@ public sealed class SimulatedSandboxTests
 {
     [Fact]
     public void RandomFaults() =>
-        SimulatedScenarios.AssertPass<SandboxFault>(fast: 2, all: 30, static seed => new SandboxScenario(
-            seed,
-            [.. Enumerable.Range(0, 10)]
-        ));
+        SimulatedScenarios.AssertPass<SandboxFault>(
+            fast: 2,
+            all: 30,
+            static seed => new SandboxScenario(seed, [.. Enumerable.Range(0, 10)]),
+            failedBefore: [3, 13, 60]
+        );
 
     [Fact]
     public void SameSeed_GivesTheSameHistory()
