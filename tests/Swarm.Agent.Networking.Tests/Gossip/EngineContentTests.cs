@@ -42,6 +42,21 @@ public sealed class EngineContentTests
     }
 
     [Fact]
+    public void InternalTask_ForgottenByTheManagers_StaysInternal()
+    {
+        NetworkChange[] networks = [BackNetwork(), IngressNetwork(), WebService(), NodeItem(1)];
+        NetworkChange item = Web(1, 1);
+        item.Task.IsInternal = true;
+        LocalTask task = LocalTask.Create(TaskObject(1, IngressNetwork(), BackNetwork()), "test-task1")!;
+        var desired = new DesiredNetworks();
+        desired.Create(Content([.. networks, item]), Settings, [task], []);
+
+        var endpoints = desired.Create(Content(networks), Settings, [task], []).Networks.SelectMany(static n => n.Endpoints);
+
+        Assert.Equal([true, true], endpoints.Select(static e => e.IsInternal));
+    }
+
+    [Fact]
     public void TaskThatStops_IsNotOffered_BeforeTheManagersKnowIt()
     {
         NodeState state = CreateState(2, isEnabled: true);
