@@ -90,7 +90,8 @@ need_runtimes() {
   local folder=$PWD/artifacts/tools/runtimes
   [ -x "$folder/usr/bin/runsc" ] && return 0
   echo "Downloading: gVisor"
-  unpack_debian "$folder" forky download runsc
+  # The build in "forky" panics at random, even under a plain "docker run".
+  unpack_debian "$folder" trixie download runsc
 }
 
 # need_btrfs: installs the tools for a file system that enforces disk limits.

@@ -25,6 +25,10 @@ internal sealed class EngineEvents(
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, List<ContainerWatch>> _watches = new(StringComparer.Ordinal);
     private Task? _loop;
+    private int _outages;
+
+    /// <summary>Gets a number that increases whenever the connection to the engine is lost.</summary>
+    public int Outages => Volatile.Read(ref _outages);
 
     /// <summary>Called for each container that was started, with its id and the id of its task. Must return immediately.</summary>
     public Action<string, string> OnContainerStarted { get; init; } = static (_, _) => { };
@@ -94,6 +98,7 @@ internal sealed class EngineEvents(
             }
 
             lost = true;
+            Interlocked.Increment(ref _outages);
             access.Invalidate();
             try
             {
@@ -155,7 +160,7 @@ internal sealed class EngineEvents(
             {
                 if (line.Length > 0 && EngineEvent.Parse(line) is { ContainerId: { } id } change)
                 {
-                    Signal(id);
+                    Signal(id, change.IsKill);
                     if (change is { IsStart: true, TaskId: { } taskId })
                     {
                         OnContainerStarted(id, taskId);
@@ -171,11 +176,15 @@ internal sealed class EngineEvents(
         }
     }
 
-    private void Signal(string id)
+    private void Signal(string id, bool isKill)
     {
         lock (_lock)
         {
-            _watches.GetValueOrDefault(id)?.ForEach(static watch => watch.Signal());
+            foreach (ContainerWatch watch in _watches.GetValueOrDefault(id) ?? [])
+            {
+                watch.WasKilled |= isKill;
+                watch.Signal();
+            }
         }
     }
 
@@ -208,6 +217,8 @@ internal sealed class EngineEvents(
 /// <param name="TaskId">The task of the container. Null if the container has no such label.</param>
 internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = false, string? TaskId = null)
 {
+    public bool IsKill { get; private init; }
+
     /// <exception cref="JsonException">The line is not a JSON value.</exception>
     public static EngineEvent Parse(string line)
     {
@@ -217,7 +228,10 @@ internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = 
             Text(actor, "ID"),
             Text(message.RootElement, "Action") == "start",
             Text(Find(actor, "Attributes"), ContainerLabels.TaskId)
-        );
+        )
+        {
+            IsKill = Text(message.RootElement, "Action") == "kill",
+        };
     }
 
     private static JsonElement Find(JsonElement parent, string name) =>
@@ -236,6 +250,9 @@ internal sealed class ContainerWatch(string containerId, Action<ContainerWatch> 
     );
 
     public string ContainerId => containerId;
+
+    /// <summary>Gets or sets whether the engine has sent the container a signal.</summary>
+    public bool WasKilled { get; set; }
 
     public void Signal() => _signals.Writer.TryWrite(true);
 

@@ -54,13 +54,16 @@ internal sealed class ExecTunnel(ExecProcess process, ExecConnection connection)
                 return opened;
             }
 
-            if (first.IsEmpty && await relay.WaitAsync(stop) == Refused)
+            int? exitCode = first.IsEmpty ? await relay.WaitAsync(stop) : null;
+            if (exitCode == Refused)
             {
                 return null;
             }
 
             target.Tools.Invalidate();
-            string reason = Encoding.UTF8.GetString(first.Span).ReplaceLineEndings(" ");
+            string reason = exitCode is { } code
+                ? $"The relay exited with code {code}"
+                : Encoding.UTF8.GetString(first.Span).ReplaceLineEndings(" ");
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
                 $"cannot relay port {port}: the container may have reached its pid or memory limit. {reason}".TrimEnd()

@@ -216,6 +216,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     throw new TaskExitException(ExecConnection.InputLost);
                 }
 
+                // A program that handles SIGTERM may exit with 0, although its work is incomplete.
+                if (IsStandalone && end is not null && _container.WasInterrupted)
+                {
+                    throw new TaskExitException("the Docker Engine restarted, or the container was stopped from outside");
+                }
+
                 bool outOfMemory =
                     end is not null
                     && !_container.IsStopped

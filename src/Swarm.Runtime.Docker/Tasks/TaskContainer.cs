@@ -24,6 +24,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private static readonly TimeSpan MaxUnreadableTime = TimeSpan.FromMinutes(5);
     private readonly TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isStopped;
+    private volatile bool _wasInterrupted;
+    private int? _outagesWhenAlive;
     private readonly Lock _lock = new();
     private volatile ContainerInspectResponse? _lastState;
 
@@ -52,6 +54,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>Gets whether the program is known to have exited.</summary>
     public bool HasExited => _lastState is { } state && ContainerExitStatus.HasEnded(state);
+
+    /// <summary>Gets whether something other than this node or the program itself stopped the container.</summary>
+    public bool WasInterrupted => _wasInterrupted && !_isStopped;
 
     /// <summary>Finds the container.</summary>
     /// <returns>Its state. Null if it does not exist, or if the container with this name belongs to somebody else.</returns>
@@ -141,6 +146,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             {
                 ContainerInspectResponse? now = await InspectAsync(Id!, stop);
                 unreadableSince = null;
+                _wasInterrupted |= watch.WasKilled;
                 if (isDone(now))
                 {
                     return now;
@@ -293,6 +299,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         try
         {
+            int outages = services.Events.Outages;
             ContainerInspectResponse? found = await services.InspectAsync(container, stop);
             lock (_lock)
             {
@@ -300,6 +307,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
                 {
                     _lastState = found;
+
+                    // Without live restore, an engine stops its containers when it restarts.
+                    _wasInterrupted |=
+                        HasExited && _outagesWhenAlive < services.Events.Outages && services.Info?.LiveRestoreEnabled != true;
+                    _outagesWhenAlive = outages;
                 }
             }
 

@@ -26,7 +26,13 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new QueueLog(_log)).AddFilter("Swarm", LogLevel.Debug);
-        builder.Services.AddSwarmNode(node => node.StateDirectory = Home).UseDockerExecutor(docker => docker.Endpoint = engine.Endpoint);
+        builder
+            .Services.AddSwarmNode(node => node.StateDirectory = Home)
+            .UseDockerExecutor(docker =>
+            {
+                docker.Endpoint = engine.Endpoint;
+                docker.AllowedRuntimes.Add("runsc");
+            });
         _host = builder.Build();
         return _host.StartAsync();
     }

@@ -108,6 +108,42 @@ public sealed class SandboxOnEngineTests
         });
 
     [Fact]
+    public Task EngineRestart_ProgramExitsCleanlyOnSigterm_IsReportedAsLost() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            Task<RunResult> run = app.Client.RunAsync(
+                lab.Shell("trap 'exit 0' TERM; echo >>/shared/run; sleep 200 & wait"),
+                new RunOptions { Id = "run" }
+            );
+            await Eventually.TrueAsync(() => lab.CountMarks("run") > 0);
+            await (await app.Client.Sandboxes.FindAsync("run"))!.WaitUntilReadyAsync();
+
+            await engine.StopAsync();
+            await engine.StartAgainAsync();
+
+            (await run).Expect(static r =>
+                r.Outcome == RunOutcome.NodeLost && r.Message.Contains("Docker Engine", StringComparison.Ordinal)
+            );
+            (await app.Client.RunAsync(lab.Shell("printf ok"))).ExpectExit(0, "ok");
+        });
+
+    [Fact]
+    public Task GVisor_RunsCopiesExecutesAndConnects() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync(await lab.StartEngineAsync(new() { HasRuntimes = true }));
+            SandboxBuilder run = lab.Shell("dmesg | grep -q gVisor && cat /in - >/out").File("/in", "a").Input("b").Collect("/out");
+
+            RunResult result = await app.Client.RunAsync(run.Container(static c => c.Runtime("runsc")));
+
+            result.Expect(static r => r.IsSuccess && r.HasFile("/out", [.. "ab"u8]));
+            await UseBareSandboxAsync(lab, app.Client, EchoServer.Container(static c => c.Runtime("runsc")));
+            await lab.WaitForNoLeftoversAsync(app.Client);
+        });
+
+    [Fact]
     public Task TwoApplications_OneEngineAndTheSameIds_DoNotInterfere() =>
         RunAsync(static async lab =>
         {
@@ -154,9 +190,9 @@ public sealed class SandboxOnEngineTests
             Assert.Equal(1, lab.CountMarks("starts"));
         });
 
-    private static async Task UseBareSandboxAsync(SandboxLab lab, SwarmClient swarm)
+    private static async Task UseBareSandboxAsync(SandboxLab lab, SwarmClient swarm, SandboxBuilder? server = null)
     {
-        Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", EchoServer);
+        Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", server ?? EchoServer);
 
         // Without a volume, the checks for leftover volumes would prove nothing.
         Assert.Contains("volume ", await lab.ListEngineObjectsAsync(), StringComparison.Ordinal);
