@@ -86,6 +86,11 @@ internal static class LocalFiles
         }
 
         string target = Path.GetFullPath(root);
+        if (new FileInfo(Path.TrimEndingDirectorySeparator(target)).LinkTarget is not null)
+        {
+            return "its local path is a symbolic link";
+        }
+
         foreach (string name in file.Path.Split('/', StringSplitOptions.RemoveEmptyEntries))
         {
             // Windows gives backslashes, trailing dots and device names a meaning of their own.
