@@ -71,7 +71,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         }
 
         // A loss is reported until the maximum lifetime, so only a surviving sandbox has to expire when idle.
-        if (Find("abandoned") is { State: SandboxState.Lost } lost)
+        if (Find("abandoned") is { State: SandboxState.Lost or SandboxState.Unreachable } lost)
         {
             Call(() => lost.RemoveAsync());
         }

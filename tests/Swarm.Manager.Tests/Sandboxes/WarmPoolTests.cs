@@ -102,14 +102,20 @@ public sealed class WarmPoolTests
         Fill(world);
         Assert.Equal((int)total, world.Tasks.Length);
         List<long> costs = [];
+        List<TimeSpan> times = [];
         for (int i = 0; i < 9; i++)
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
+            long started = TimeProvider.System.GetTimestamp();
             Assert.Equal(State.Running, world.Claim($"measured{i}").State);
             world.Wait(0.05);
             costs.Add(GC.GetAllocatedBytesForCurrentThread() - before);
+            times.Add(TimeProvider.System.GetElapsedTime(started));
         }
 
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"Median claim with {total} sandboxes: {times.Order().ElementAt(4).TotalMicroseconds} µs"
+        );
         return costs.Min();
     }
 
