@@ -46,11 +46,8 @@ internal static class LocalFiles
         }
 
         yield return new TaskFile(path) { Kind = TaskFileKind.Directory, Mode = mode };
-        foreach (
-            FileSystemInfo child in new DirectoryInfo(localPath)
-                .EnumerateFileSystemInfos()
-                .OrderBy(static c => c.Name, StringComparer.Ordinal)
-        )
+        FileSystemInfo[] children = new DirectoryInfo(localPath).GetFileSystemInfos();
+        foreach (FileSystemInfo child in children.OrderBy(static c => c.Name, StringComparer.Ordinal))
         {
             // Following a link in an untrusted checkout would hand the application's own files to the task.
             if (child.LinkTarget is not null)

@@ -17,8 +17,7 @@ public static class ReservedNodes
 
     /// <summary>Gets a node's reservation, or an empty string.</summary>
     public static string Of(Node node) =>
-        LabelValues.Find(node.Spec?.Annotations, Label)
-        ?? (node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? name) ? name : "");
+        LabelValues.Find(node.Spec?.Annotations, Label) ?? node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
     /// <summary>Gets whether a node is closed to a task that asks for no reservation. Constraints compare the names.</summary>
     public static bool Excludes(Node node, TaskSpec? task) =>

@@ -83,7 +83,8 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
     {
         Snapshot? engine = _current;
         long? requested = ContainerSettings.GetDiskLimit(task.Spec.Container);
-        long bytes = requested ?? (TaskSettings.IsStandalone(task) && engine?.HasQuotas == true ? options.SandboxDiskLimitBytes : 0);
+        long defaultBytes = TaskSettings.IsStandalone(task) && engine?.HasQuotas == true ? options.SandboxDiskLimitBytes : 0;
+        long bytes = requested ?? defaultBytes;
         if (bytes == 0)
         {
             return;

@@ -119,9 +119,9 @@ public sealed class ClusterScenario
         FailTasks();
         _cluster.Loop.RunFor(TimeSpan.FromMilliseconds(100));
         DateTimeOffset faultsEnded = EndFaults();
-        
-// Three injected crashes in a row look like a crash loop, so replicas may have to sit out a quarantine first.
-_cluster.Converge(_options.ConvergeTimeout + GetLongestQuarantine());
+
+        // Three injected crashes in a row look like a crash loop, so replicas may have to sit out a quarantine first.
+        _cluster.Converge(_options.ConvergeTimeout + GetLongestQuarantine());
         TimeSpan converged = _cluster.Loop.Now - faultsEnded;
         RequireIdle();
         _checker.Check();
@@ -143,15 +143,22 @@ _cluster.Converge(_options.ConvergeTimeout + GetLongestQuarantine());
     }
 
     // A replica on trial is quarantined as soon as its crashed node returns.
-private TimeSpan GetLongestQuarantine() =>
-_cluster.State.All<ClusterTask>().Select(ReplicaCrashes.Of).Select(static crashes => crashes switch
-{
-{ Phase: SuspectPhase.Quarantined } => crashes.Quarantine,
-{ Phase: SuspectPhase.Probation, NeedsIsolation: true } => (crashes with { Count = crashes.Count + 1 }).Quarantine,
-_ => TimeSpan.Zero,
-}).DefaultIfEmpty().Max();
+    private TimeSpan GetLongestQuarantine() =>
+        _cluster
+            .State.All<ClusterTask>()
+            .Select(ReplicaCrashes.Of)
+            .Select(static crashes =>
+                crashes switch
+                {
+                    { Phase: SuspectPhase.Quarantined } => crashes.Quarantine,
+                    { Phase: SuspectPhase.Probation, NeedsIsolation: true } => (crashes with { Count = crashes.Count + 1 }).Quarantine,
+                    _ => TimeSpan.Zero,
+                }
+            )
+            .DefaultIfEmpty()
+            .Max();
 
-private void RunRandomStep()
+    private void RunRandomStep()
     {
         SimulatedClusterNode worker = _cluster.Nodes[1 + _random.Next(_cluster.Nodes.Count - 1)];
         switch (_random.Next(17))

@@ -214,12 +214,12 @@ public sealed class SandboxClusterTests
                 result = await host.RunAsync(hasId ? IdOf(number) : null, script, input);
             } while (result is null && hasId);
 
-// Docker cannot resume standard input, so a node that is killed while writing it reports the run as lost.
-if (result is { Outcome: RunOutcome.NodeLost } && result.Message.Contains("all of its input", StringComparison.Ordinal))
-{
-_interrupted.TryAdd(number, true);
-result = null;
-}
+            // Docker cannot resume standard input, so a node that is killed while writing it reports the run as lost.
+            if (result is { Outcome: RunOutcome.NodeLost } && result.Message.Contains("all of its input", StringComparison.Ordinal))
+            {
+                _interrupted.TryAdd(number, true);
+                result = null;
+            }
 
             _runs[number] = (hasId, gate, result is null);
             if (result is not null && !IsExact(result, number % 5, input))
@@ -238,7 +238,6 @@ result = null;
                 }
 
                 await hosts[0].Client.Sandboxes.RemoveAsync(IdOf(run.Key), token);
-                
             });
 
         public void Verify()
@@ -256,7 +255,7 @@ result = null;
                 $"{problems.Length} of {_runs.Count} runs are wrong:\n{string.Join('\n', problems.Take(20))}"
             );
             Assert.InRange(_interrupted.Count, 0, _runs.Count / 50);
-File.WriteAllLines(KeptLogs.PathOf("interrupted-starts"), _interrupted.Keys.Select(static number => $"run-{number}"));
+            File.WriteAllLines(KeptLogs.PathOf("interrupted-starts"), _interrupted.Keys.Select(static number => $"run-{number}"));
         }
 
         private static string IdOf(int number) => $"run-{number}";

@@ -150,6 +150,7 @@ public sealed class TaskStreamTests : IDisposable
 
     private void Start(int hosts)
     {
+        _world.Application = static node => node.AddBroadcast();
         _world.Start(hosts - 1);
         _world.Application = node => node.UseExecutor(_ => _executor);
         _world.Start(hosts);

@@ -419,7 +419,7 @@ public sealed class JobHistoryTests : IDisposable
     }
 
     [Fact]
-    [Slow]
+    [Level(TestLevel.Long)]
     public void FiveHundredQueues_EachKeepAShorterHistory_AndTheReportSaysWhatIsMissing()
     {
         const long Memory = 2 * SmallMemory;

@@ -80,6 +80,7 @@ public sealed class WarmPoolTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void Claim_With10000Sandboxes_AllocatesAboutAsMuchAsWith100()
     {
         long small = MeasureClaim(100);
