@@ -75,7 +75,9 @@ internal static class StreamCases
             ConnectAsync(b, crashes: true)
         );
         Add(Connections, "Connect_ClosedPort_IsRefused", "Connecting to a closed port fails with FailedPrecondition.", RefusedAsync);
-        Add(Commands, "Command_BinaryInput_IsEchoedExactly", "A command has byte-exact streams and its own exit code.", CommandAsync);
+        Add(Commands, "Command_BinaryInput_IsEchoedExactly", "A command has byte-exact streams and its own exit code.", static b =>
+            CommandAsync(b, Payload)
+        );
         Add(Commands, "Command_Killed_LeavesTheTaskRunning", "Killing a command stops only that command.", static b =>
             KillAsync(b, crashes: false)
         );
@@ -231,11 +233,11 @@ internal static class StreamCases
         await ExpectErrorAsync(bench, SwarmErrorCode.FailedPrecondition, attempt);
     }
 
-    private static async Task<(TestedTask Subject, string Id)> CommandAsync(CaseContext bench)
+    private static async Task<(TestedTask Subject, string Id)> CommandAsync(CaseContext bench, byte[] input)
     {
         TestedTask subject = await StartAsync(bench, ConformanceWork.UntilStopped);
-        await using ITaskCommand command = await StartCommandAsync(bench, subject, Echo, Payload);
-        ExpectEcho(Payload, await ReadAsync(command.ReadOutputAsync(bench.Cancellation)));
+        await using ITaskCommand command = await StartCommandAsync(bench, subject, Echo, input);
+        ExpectEcho(input, await ReadAsync(command.ReadOutputAsync(bench.Cancellation)));
         await ExpectExitAsync(bench, command);
         await command.KillAsync(bench.Cancellation);
         await subject.ExpectRunningAsync();
@@ -267,13 +269,15 @@ internal static class StreamCases
 
     private static async Task FindCommandAsync(CaseContext bench)
     {
-        (TestedTask subject, string id) = await CommandAsync(bench);
+        // With more input than a pipe holds, an executor may have to report the command as lost.
+        byte[] input = Payload[..4096];
+        (TestedTask subject, string id) = await CommandAsync(bench, input);
         await using ITaskCommand command = await FindAfterCrashAsync(bench, subject, id);
         Task<(byte[], byte[])> replay = ReadAsync(command.ReadOutputAsync(bench.Cancellation));
         await bench.EndAsync("replaying the command's output", replay);
         if (CallEnd.Of(replay).Error is null or ConformanceException)
         {
-            ExpectEcho(Payload, await replay);
+            ExpectEcho(input, await replay);
         }
 
         await ExpectExitAsync(bench, command);
