@@ -68,13 +68,14 @@ internal static class ServiceFailures
         {
             ClusterTask newest = slot[^1];
 
-            // If the spec is different, an update will replace the task.
-            if (
-                slot.Exists(static t => t.DesiredState <= TaskState.Running)
-                || !EndedByItself(newest)
-                || !SpecForm.HasSameWork(newest.Spec, service.Spec.Task)
-                || !Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement())
-            )
+            // If the spec is different, an update will replace the task. A batch job's tasks are never updated within a run.
+            bool isFinal =
+                service.IsBatchJob()
+                || (
+                    SpecForm.HasSameWork(newest.Spec, service.Spec.Task)
+                    && Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement())
+                );
+            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest) || !isFinal)
             {
                 continue;
             }

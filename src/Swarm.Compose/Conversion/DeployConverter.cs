@@ -72,7 +72,7 @@ internal static class DeployConverter
 
         _ = restart.Split(':') switch
         {
-            ["no"] => builder.NeverRestart(),
+            ["no"] => builder.Restart(Condition.None),
             ["always" or "unless-stopped"] => builder.RestartAlways(),
             ["on-failure"] => builder.RestartOnFailure(),
             ["on-failure", var number] => builder.Restart(Condition.OnFailure, maxAttempts: ComposeText.ParseNumber(number)),

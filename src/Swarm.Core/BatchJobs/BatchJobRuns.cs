@@ -10,7 +10,7 @@ namespace Swarm.Core;
 
 /// <summary>
 /// The runs of a batch job. Each change of a batch job stops the current run and starts the next run. SwarmKit calls a run an iteration.
-/// Thread-safe.
+/// Scheduled jobs and those built with <see cref="ServiceBuilder.NeverRestart"/> keep their run unless the update is forced. Thread-safe.
 /// </summary>
 public static class BatchJobRuns
 {
@@ -19,6 +19,9 @@ public static class BatchJobRuns
     /// <see cref="MaxHistory"/>. The default is the task history limit of the cluster.
     /// </summary>
     internal const string HistoryLabel = "swarm.ext.v1.job-history";
+
+    /// <summary>The label of a batch job whose updates start a new run only when forced. Its value is ignored.</summary>
+    internal const string KeepRunLabel = "swarm.ext.v1.job-keep-run";
 
     /// <summary>
     /// The label of the tasks with the slot 0 of a replicated batch job. Without this label, the slot 0 means that a task has no number,
@@ -44,6 +47,14 @@ public static class BatchJobRuns
     /// <returns>True for replicated batch jobs and global batch jobs.</returns>
     public static bool IsBatchJob(ServiceSpec? spec) =>
         spec?.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob;
+
+    /// <summary>Gets whether a batch job keeps its current run when it is updated without force.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool KeepsRun(ServiceSpec? spec) =>
+        spec is { Task.Restart.Condition: RestartPolicy.Types.RestartCondition.None }
+        && LabelValues.Find(spec.Annotations, KeepRunLabel) is not null
+        && IsBatchJob(spec);
 
     /// <summary>Gets the number of the current run of a batch job.</summary>
     /// <returns>The number, from 0.</returns>

@@ -103,7 +103,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         spec.Task.ForceUpdate++;
         List<string> effects = [],
             warnings = [];
-        AddReplacements(spec, spec.Update, effects, warnings);
+        AddReplacements(spec, spec.Update, effects, warnings, isForced: true);
         PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"The restart of {_name} has started.");
 
         // The only difference is a counter, which says nothing to the user.
@@ -330,12 +330,17 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         UpdateConfig? config,
         List<string> effects,
         List<string> warnings,
-        ulong? replicas = null
+        ulong? replicas = null,
+        bool isForced = false
     )
     {
         if (service.IsBatchJob())
         {
-            effects.Add("Stops the current run of the batch job, and starts the next run.");
+            effects.Add(
+                !isForced && (BatchJobRuns.KeepsRun(service.Spec) || BatchJobRuns.KeepsRun(after))
+                    ? "Keeps the batch job's current run. To run it with the new settings, restart it."
+                    : "Stops the current run of the batch job, and starts the next run."
+            );
             return;
         }
 

@@ -178,6 +178,13 @@ internal static class SpecVersions
             return stored.JobStatus;
         }
 
+        if (BatchJobRuns.KeepsRun(stored.Spec) || BatchJobRuns.KeepsRun(change.Spec))
+        {
+            // A rollback or a rebuilt spec can change the counter too, but neither is a request to run again.
+            bool isRequested = change.Cause == SpecCause.Update && change.Spec.Task.ForceUpdate > stored.Spec.Task.ForceUpdate;
+            return isRequested ? BatchJobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
+        }
+
         bool isForced = change.Spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
 
         // A person who removes a schedule wants no more runs.

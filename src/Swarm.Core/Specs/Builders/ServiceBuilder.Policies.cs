@@ -29,11 +29,12 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Does not replace a task that exits or fails.</summary>
     /// <remarks>
-    /// This is not an at-most-once guarantee: as in Docker, changing the service can run its tasks again, and any change to a batch job
-    /// does. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
+    /// A batch job also keeps its run through updates, scaling and rollbacks. To run it again, increment <c>Task.ForceUpdate</c>.
+    /// Other services still replace their tasks when updated. To start a program at most once, call <c>SwarmClient.RunAsync</c> with an ID.
     /// </remarks>
     /// <returns>This builder.</returns>
-    public ServiceBuilder NeverRestart() => Restart(Condition.None);
+    public ServiceBuilder NeverRestart() =>
+        Restart(Condition.None).SetOrRemoveLabel(BatchJobRuns.KeepRunLabel, BatchJobRuns.IsBatchJob(_spec) ? "true" : null);
 
     /// <summary>Changes the restart policy. Values that are null do not change.</summary>
     /// <param name="condition">When tasks are restarted. A new policy restarts them always.</param>
