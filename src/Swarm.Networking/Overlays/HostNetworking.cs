@@ -38,6 +38,8 @@ public sealed class HostNetworking : IAsyncDisposable
     private readonly TaskDnsServers? _dnsServers;
     private readonly BalancerDnsServers? _balancerDnsServers;
     private readonly Lazy<string> _clientAddressProblem;
+    private readonly bool _usesNftables;
+    private bool _canFilterPorts;
     private HostNetworks? _desired;
     private bool _isDisposed;
 
@@ -71,6 +73,7 @@ public sealed class HostNetworking : IAsyncDisposable
         _clientAddressProblem = new(() =>
             ownRules is null && ClientAddressRules.AreSupported(hasIpvs) ? "" : "needs nftables and Linux 5.17 or later"
         );
+        _usesNftables = ownRules is null;
         _ports = new PortReservations(_namespaces.Host);
         _forwarding = new IpForwardSetting(_namespaces);
         _onDemand = new OnDemandServices(_namespaces, ownRules);
@@ -154,6 +157,7 @@ public sealed class HostNetworking : IAsyncDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             ThrowIfOtherOwner(desired);
+            desired = WithoutUnconfined(desired, []);
             IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(WithoutUnsupported(desired), _dnsServers, _forwarding.Check(desired));
             IEnumerable<string> leftovers = ManagedNamespaces.GetObsolete(desired.Owner, OverlayPlan.NamespacesOf(desired));
             var steps = new List<string>(leftovers.Select(static l => $"{l}: remove the namespace"));
@@ -336,6 +340,30 @@ public sealed class HostNetworking : IAsyncDisposable
         };
     }
 
+    // A task that cannot be confined gets no link, so it does not start.
+    private HostNetworks WithoutUnconfined(HostNetworks desired, List<Exception> failures)
+    {
+        if (!desired.Networks.Any(static n => n.Endpoints.Any(SpoofingRules.AppliesTo)))
+        {
+            return desired;
+        }
+
+        _canFilterPorts = _canFilterPorts || (_usesNftables && SpoofingRules.AreSupported());
+        if (_canFilterPorts)
+        {
+            return desired;
+        }
+
+        failures.Add(new IOException("cannot isolate an internal task that publishes a port: install nftables and restart the node"));
+        return desired with { Networks = [.. desired.Networks.Select(Disconnect)] };
+
+        static OverlayNetwork Disconnect(OverlayNetwork network) =>
+            network with
+            {
+                Endpoints = [.. network.Endpoints.Where(static e => !SpoofingRules.AppliesTo(e))],
+            };
+    }
+
     private void ThrowIfOtherOwner(HostNetworks desired)
     {
         if (_desired is not null && _desired.Owner != desired.Owner)
@@ -394,6 +422,7 @@ public sealed class HostNetworking : IAsyncDisposable
         var changes = new List<string>();
         var removedDestinations = new List<string>();
         var failures = new List<Exception>();
+        desired = WithoutUnconfined(desired, failures);
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
         // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.

@@ -29,7 +29,8 @@ public sealed record OverlayEndpoint(string Name, string Namespace, IReadOnlyLis
 
     /// <summary>
     /// Whether the task is cut off from the outside. It can answer connections to published ports, but cannot open any through the host or
-    /// on the network that has its default route, and its DNS queries are not forwarded. Default: false.
+    /// on the network that has its default route, and its DNS queries are not forwarded. Together with <see cref="IsDefaultRoute"/>,
+    /// it requires nftables; otherwise the task is not connected, and the report has a failure. Default: false.
     /// </summary>
     public bool IsInternal { get; init; }
 

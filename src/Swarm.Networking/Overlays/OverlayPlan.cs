@@ -150,7 +150,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     }
 
     // The namespace of an external endpoint can become known later, but the port must stay the same.
-    private static string PortOf(OverlayEndpoint endpoint) =>
+    internal static string PortOf(OverlayEndpoint endpoint) =>
         "p"
         + Convert.ToHexStringLower(
             SHA256.HashData(Encoding.UTF8.GetBytes($"{(endpoint.IsExternal ? "" : endpoint.Namespace)} {endpoint.Interface}")).AsSpan(0, 7)
@@ -209,7 +209,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             .. SandboxRules.CreateEntries(network, hasIpvs, host),
             .. Settings(network),
         ];
-        yield return [.. ClientAddressRules.RedirectFrames(network)];
+        yield return SpoofingRules.AddTo([.. ClientAddressRules.RedirectFrames(network)], network);
         foreach (OverlayService service in network.Services)
         {
             yield return (network.IsDirectReturn ? _direct : _translated).GetValue(service, s =>

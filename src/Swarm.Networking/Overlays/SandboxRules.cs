@@ -93,6 +93,16 @@ internal static class SandboxRules
                 {
                     Source = SingleAddress(address),
                 };
+                if (SpoofingRules.AppliesTo(endpoint))
+                {
+                    // A raw socket can send packets that neither open a connection nor belong to one.
+                    yield return leaving with
+                    {
+                        Action = new PacketAction.Statement("ct state invalid,untracked drop"),
+                        Source = SingleAddress(address),
+                        IsNew = false,
+                    };
+                }
             }
         }
 

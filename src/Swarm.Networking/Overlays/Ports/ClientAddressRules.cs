@@ -127,8 +127,8 @@ internal static class ClientAddressRules
         }
     }
 
-    private static string FamilyOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? "ip6" : "ip";
+    public static string FamilyOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? "ip6" : "ip";
 
-    private static string Format(PhysicalAddress address) =>
+    public static string Format(PhysicalAddress address) =>
         string.Join(':', address.GetAddressBytes().Select(static b => b.ToString("x2", CultureInfo.InvariantCulture)));
 }
