@@ -16,6 +16,9 @@ namespace Swarm.Agent.Networking;
 /// </param>
 internal sealed record ContainerEndpoint(string Id, string NetworkId, string Owner, IReadOnlyList<IPAddress> Addresses, string Link)
 {
+    /// <summary>Whether the task may reach only its own networks. This still holds after the managers forget the task.</summary>
+    public bool IsInternal { get; init; }
+
     /// <summary>
     /// The file of the container's network namespace, as soon as the engine has created it. Networks with direct return need it. Default:
     /// empty.

@@ -169,7 +169,10 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         }
 
         // An engine that was killed does not delete its endpoints. Then the same task gets another endpoint with the same address.
-        var endpoint = new DriverEndpoint(network, [.. addresses.Select(static a => a.ToString())], holder.TaskId, holder.IsAttachment);
+        var endpoint = new DriverEndpoint(network, [.. addresses.Select(static a => a.ToString())], holder.TaskId, holder.IsAttachment)
+        {
+            IsInternal = tasks.Any(t => t.Id == holder.TaskId && t.IsInternal),
+        };
         string[] lost =
         [
             .. from known in state.Endpoints

@@ -36,6 +36,9 @@ internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Ad
     /// </summary>
     public string? Sandbox { get; init; }
 
+    /// <summary>Whether the task may reach only its own networks. This still holds after the managers forget the task.</summary>
+    public bool IsInternal { get; init; }
+
     /// <summary>The DNS servers that the container uses through the balancer.</summary>
     public IReadOnlyList<string> DnsServers { get; init; } = [];
 
@@ -50,6 +53,7 @@ internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Ad
         return new ContainerEndpoint(id, NetworkId, owner, [.. Addresses.Select(IPAddress.Parse)], LinkPrefix + id[..LinkDigits])
         {
             DnsServers = [.. DnsServers.Select(IPAddress.Parse)],
+            IsInternal = IsInternal,
         };
     }
 }

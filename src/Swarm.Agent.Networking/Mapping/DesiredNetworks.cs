@@ -70,10 +70,6 @@ internal sealed class DesiredNetworks
         _omitted.Clear();
         var networks = new List<OverlayNetwork>();
         var ports = new PublishedPortMapping(problems);
-        string[] wereInternal =
-        [
-            .. (_last?.Networks ?? []).SelectMany(static n => n.Endpoints).Where(static e => e.IsInternal).Select(static e => e.Name),
-        ];
         HashSet<uint> numbers = [],
             uplinks = [];
         foreach (NetworkMapping input in inputs)
@@ -85,8 +81,6 @@ internal sealed class DesiredNetworks
                 continue;
             }
 
-            // The managers can forget a task that is still running, which must not lift its restrictions.
-            input.InternalTasks.UnionWith(wereInternal);
             OverlayNetwork network = input.Create();
             OverlayNetwork published = network with { Ports = ports.GetPorts(input, network) };
             if (!published.IsLinkedToHost || uplinks.Add(HostPlan.GetSlot(network, settings.Uplinks)))
@@ -208,6 +202,7 @@ internal sealed class DesiredNetworks
                     {
                         Interface = container.Link,
                         IsExternal = true,
+                        IsInternal = container.IsInternal,
                         HasDnsServer = container.HasDnsServer,
                         IsDefaultRoute = input is { IsIngress: true, IsInternal: false },
                     }
@@ -233,6 +228,7 @@ internal sealed class DesiredNetworks
                         {
                             Interface = LocalTask.GetInterface(i),
                             IsDefaultRoute = input == outside,
+                            IsInternal = task.IsInternal,
                         }
                     );
                 }

@@ -13,6 +13,9 @@ namespace Swarm.Agent.Networking;
 /// <param name="Ports">The ports that only this node publishes.</param>
 internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<LocalTaskNetwork> Networks, IReadOnlyList<PortConfig> Ports)
 {
+    /// <summary>Whether the task may reach only its own networks. This still holds after the managers forget the task.</summary>
+    public bool IsInternal { get; init; }
+
     /// <summary>Gets the networks of a task that need a namespace.</summary>
     /// <returns>The task. Null if its processes run in the network of the node.</returns>
     public static LocalTask? Create(ClusterTask task, string namespaceName)
@@ -37,7 +40,10 @@ internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<Loca
                         p.PublishMode == PortConfig.Types.PublishMode.Host && p.PublishedPort != 0
                     ),
                 ]
-            );
+            )
+            {
+                IsInternal = NetworkObjects.IsInternal(task),
+            };
     }
 
     /// <summary>Gets the name of the link to a network.</summary>

@@ -84,9 +84,6 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     /// <summary>The tasks with ports that only this node publishes, and that lead through this network.</summary>
     public List<LocalTask> TasksWithPorts { get; } = [];
 
-    /// <summary>Gets the tasks that may reach only their own networks.</summary>
-    public HashSet<string> InternalTasks { get; } = new(StringComparer.Ordinal);
-
     /// <summary>
     /// Whether the node must have the network now. Otherwise a node would have the network for published ports also while nothing is
     /// published.
@@ -237,7 +234,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     {
         var endpoints = new List<OverlayEndpoint>();
         var connected = new HashSet<IPAddress>();
-        InternalTasks.UnionWith(Tasks.Where(static t => t.Task.IsInternal).Select(static t => t.Task.Id));
+        HashSet<string> internalTasks = [.. Tasks.Where(static t => t.Task.IsInternal).Select(static t => t.Task.Id)];
         foreach (OverlayEndpoint endpoint in Endpoints)
         {
             // If a task has ended but its link still exists, its address can already belong to another task.
@@ -250,7 +247,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
                     {
                         Addresses = addresses,
                         Group = _stacks.GetValueOrDefault(service, ""),
-                        IsInternal = InternalTasks.Contains(endpoint.Name),
+                        IsInternal = endpoint.IsInternal || internalTasks.Contains(endpoint.Name),
                     }
                 );
             }

@@ -91,6 +91,13 @@ public static class NetworkObjects
         return null;
     }
 
+    /// <summary>Gets whether all networks of a task, apart from the ingress network, are internal.</summary>
+    /// <remarks>A user's container has one task per network, so that task says nothing about its other networks.</remarks>
+    public static bool IsInternal(ClusterTask task) =>
+        task.Spec?.Attachment is null
+        && task.Networks.Any(static a => a.Network is { Spec.Internal: true } network && !network.IsIngress())
+        && task.Networks.All(static a => a.Network is { } network && (network.Spec is { Internal: true } || network.IsIngress()));
+
     /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
     /// <returns>The address without the prefix length. Null if the text contains no address.</returns>
     public static IPAddress? ParseAddress(string text)

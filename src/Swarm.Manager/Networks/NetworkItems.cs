@@ -100,7 +100,7 @@ internal static class NetworkItems
             NodeId = task.NodeId,
             State = GetState(task, node, isStopping),
             Hostname = GetHostname(task, node),
-            IsInternal = IsInternal(task),
+            IsInternal = NetworkObjects.IsInternal(task),
             IsStandalone = TaskSettings.IsStandalone(task),
         };
         item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
@@ -122,12 +122,6 @@ internal static class NetworkItems
 
     /// <summary>Checks whether users can attach containers to a network, so that each node needs its definition.</summary>
     public static bool IsOffered(Network network) => network is { Spec.Attachable: true, DriverState: not null, PendingDelete: false };
-
-    // A user's container has one task per network, so that task says nothing about its other networks.
-    private static bool IsInternal(ClusterTask task) =>
-        task.Spec?.Attachment is null
-        && task.Networks.Any(static a => a.Network is { Spec.Internal: true } network && !network.IsIngress())
-        && task.Networks.All(static a => a.Network is { } network && (network.Spec is { Internal: true } || network.IsIngress()));
 
     private static State GetState(ClusterTask task, Node node, bool isStopping)
     {

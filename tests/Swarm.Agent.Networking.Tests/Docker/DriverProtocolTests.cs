@@ -61,6 +61,20 @@ public class DriverProtocolTests
     }
 
     [Fact]
+    public void Handle_ContainerOfAnInternalTask_IsSavedAsInternal()
+    {
+        _tasks.Add(new NetworkTask { Id = "task1", IsInternal = true });
+        _driver.Hold("net1", _address, new AddressHolder("task1", IsAttachment: false));
+        CreateNetwork();
+        CreateEndpoint();
+
+        string saved = JsonSerializer.Serialize(_state, DriverStateJson.Default.DriverState);
+
+        DriverState loaded = JsonSerializer.Deserialize(saved, DriverStateJson.Default.DriverState)!;
+        Assert.True(loaded.Endpoints[Endpoint].ToContainer(Endpoint).IsInternal);
+    }
+
+    [Fact]
     public void Handle_SecondEndpointWithTheSameAddress_ReplacesTheFirst()
     {
         _driver.Hold("net1", _address, new AddressHolder("task1", IsAttachment: false));

@@ -42,18 +42,17 @@ public sealed class EngineContentTests
     }
 
     [Fact]
-    public void InternalTask_ForgottenByTheManagers_StaysInternal()
+    public void InternalTask_ForgottenByTheManagers_StaysInternalAfterARestart()
     {
-        NetworkChange[] networks = [BackNetwork(), IngressNetwork(), WebService(), NodeItem(1)];
-        NetworkChange item = Web(1, 1);
-        item.Task.IsInternal = true;
-        LocalTask task = LocalTask.Create(TaskObject(1, IngressNetwork(), BackNetwork()), "test-task1")!;
-        var desired = new DesiredNetworks();
-        desired.Create(Content([.. networks, item]), Settings, [task], []);
+        NetworkChange back = BackNetwork();
+        back.Network.Network.Spec.Internal = true;
+        NetworkContent content = Content(back, IngressNetwork(), WebService(), NodeItem(1));
+        LocalTask task = LocalTask.Create(TaskObject(1, IngressNetwork(), back), "test-task1")!;
+        var container = new ContainerEndpoint("e2", Ingress, "task2", [IPAddress.Parse("10.0.0.12")], "swc2") { IsInternal = true };
 
-        var endpoints = desired.Create(Content(networks), Settings, [task], []).Networks.SelectMany(static n => n.Endpoints);
+        var endpoints = new DesiredNetworks().Create(content, Settings, [task], [container]).Networks.SelectMany(static n => n.Endpoints);
 
-        Assert.Equal([true, true], endpoints.Select(static e => e.IsInternal));
+        Assert.Equal([true, true, true], endpoints.Select(static e => e.IsInternal));
     }
 
     [Fact]
