@@ -230,6 +230,23 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         Assert.False(running.IsCompleted);
     }
 
+    [Fact]
+    public async Task Start_OverTheDiskLimitBeforeTheFirstHealthCheck_IsEvicted()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        var options = new DockerExecutorOptions { Endpoint = shared.Engine.Endpoint, SandboxDiskLimitBytes = 8 << 20 };
+        await using var executor = new DockerExecutor(options);
+        ClusterTask task = Sandbox("head -c 10000000 /dev/zero >/large; sleep 999");
+        new ContainerBuilder(task.Spec.Container).HealthCheck("true", interval: TimeSpan.FromHours(1));
+        await using ITaskController writer = executor.CreateController(task, NoTaskDependencies.Instance);
+        await writer.PrepareAsync(Cancel);
+
+        var exit = await Assert.ThrowsAsync<TaskExitException>(() => writer.StartAsync(Cancel).WaitAsync(TestLimits.Hang, Cancel));
+        await writer.RemoveAsync(Cancel);
+
+        Assert.True(exit.IsEvicted);
+    }
+
     private DockerExecutor NewExecutor(bool isRoot) =>
         new(
             new DockerExecutorOptions

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging;
 
 namespace Swarm.Runtime.Docker;
 
@@ -12,6 +13,7 @@ internal sealed class DiskEviction
     private const long MaxReserveBytes = 2L << 30;
     private const int MinIntervalSeconds = 5;
     private const int MaxIntervalSeconds = 120;
+    private const int MaxMeasurementsPerSecond = 32;
 
     private readonly Lock _lock = new();
     private readonly HashSet<Layer> _layers = [];
@@ -25,7 +27,7 @@ internal sealed class DiskEviction
             return null;
         }
 
-        var layer = new Layer(this, containerId, evict);
+        var layer = new Layer(this, containerId, () => GetSizeAsync(services, containerId), evict);
         lock (_lock)
         {
             _layers.Add(layer);
@@ -39,11 +41,108 @@ internal sealed class DiskEviction
         return layer;
     }
 
+    /// <summary>
+    /// Measures the containers that are due, and evicts offenders. A measurement that misses the deadline is picked up by a later sample.
+    /// Calls must not overlap.
+    /// </summary>
+    internal static async Task SampleAsync(Layer[] layers, (long Free, long Total) space, long limit, ILogger logger, Task deadline)
+    {
+        long reserve = Math.Min(MaxReserveBytes, space.Total / 10);
+        bool isLow = space.Free < reserve;
+        bool isFreeingSpace = layers.Any(static l => !l.Eviction.IsCompleted);
+        foreach (Layer layer in layers)
+        {
+            layer.Age++;
+            layer.PeakFree = Math.Max(layer.PeakFree, space.Free);
+        }
+
+        List<Task> started = [];
+        foreach (Layer layer in layers.Where(IsDue).OrderByDescending(static l => l.Age).Take(MaxMeasurementsPerSecond))
+        {
+            layer.Age = 0;
+            layer.PeakFree = space.Free;
+            layer.Measurement = MeasureAsync(layer);
+            started.Add(layer.Measurement);
+        }
+
+        await Task.WhenAny(Task.WhenAll(started), deadline);
+        List<Layer> grown = [];
+        foreach (Layer layer in layers.Where(static l => l.Measurement is { IsCompleted: true }))
+        {
+            long? bytes = await layer.Measurement!;
+            layer.Measurement = null;
+            layer.Interval = bytes <= layer.Bytes ? Math.Min(2 * layer.Interval, MaxIntervalSeconds) : MinIntervalSeconds;
+            if (bytes > layer.Bytes)
+            {
+                grown.Add(layer);
+            }
+
+            layer.Bytes = bytes ?? layer.Bytes;
+            if (bytes > limit)
+            {
+                isFreeingSpace = true;
+                layer.Eviction = EvictAsync(layer, $"it exceeded the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
+            }
+        }
+
+        // A container that is small or has stopped writing is not what is filling the disk.
+        if (isLow && !isFreeingSpace && grown.MaxBy(static l => l.Bytes) is { } largest && largest.Bytes >= reserve / 2)
+        {
+            string reason = $"it had written {largest.Bytes >> 20} MiB when the node's free space fell below {reserve >> 20} MiB";
+            largest.Eviction = EvictAsync(largest, reason);
+        }
+
+        bool IsDue(Layer layer) =>
+            layer is { Measurement: null, Eviction.IsCompleted: true }
+            && (layer.Age >= layer.Interval || layer.PeakFree - space.Free > (isLow ? reserve / 8 : limit - layer.Bytes));
+
+        async Task<long?> MeasureAsync(Layer layer)
+        {
+            try
+            {
+                return await layer.Measure();
+            }
+            catch (Exception e)
+            {
+                DockerLog.DiskNotLimited(logger, layer.Id, e.Message);
+                return null;
+            }
+        }
+
+        async Task EvictAsync(Layer layer, string cause)
+        {
+            // If the eviction fails, the next measurement sees growth and tries again.
+            layer.Bytes = 0;
+            try
+            {
+                await layer.Evict($"evicted: {cause}");
+            }
+            catch (Exception e)
+            {
+                DockerLog.DiskNotLimited(logger, layer.Id, e.Message);
+            }
+        }
+    }
+
+    private static async Task<long> GetSizeAsync(DockerServices services, string containerId)
+    {
+        var parameters = new ContainerInspectParameters { IncludeSize = true };
+        ContainerInspectResponse? state = await services.Access.CallIfExistsAsync<ContainerInspectResponse>(
+            (client, token) => client.Containers.InspectContainerAsync(containerId, parameters, token),
+            CancellationToken.None
+        );
+
+        // A run that has just finished keeps its files, and a quota replaces the default limit.
+        bool applies = state is { State.Running: true } && state.HostConfig?.StorageOpt?.ContainsKey("size") != true;
+        return applies ? state?.SizeRw ?? 0 : 0;
+    }
+
     private async Task RunAsync(DockerServices services)
     {
+        Task tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
         while (true)
         {
-            await Task.Delay(TimeSpan.FromSeconds(1), services.Time);
+            await tick;
             Layer[] layers;
             lock (_lock)
             {
@@ -56,81 +155,25 @@ internal sealed class DiskEviction
                 return;
             }
 
-            await SampleAsync(services, layers);
+            // Zeros turn off every rule that depends on free space.
+            (long Free, long Total) space = EngineDisk.GetSpace(services.Access, services.Info?.DockerRootDir).GetValueOrDefault();
+            tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
+            await SampleAsync(layers, space, services.Options.SandboxDiskLimitBytes, services.Logger, tick);
         }
     }
 
-    private static async Task SampleAsync(DockerServices services, Layer[] layers)
-    {
-        // Zeros turn off every rule that depends on free space.
-        (long free, long total) = EngineDisk.GetSpace(services.Access, services.Info?.DockerRootDir).GetValueOrDefault();
-        long reserve = Math.Min(MaxReserveBytes, total / 10);
-        long limit = services.Options.SandboxDiskLimitBytes;
-        bool isLow = free < reserve;
-        List<Layer> grown = [];
-        foreach (Layer layer in layers)
-        {
-            layer.PeakFree = Math.Max(layer.PeakFree, free);
-            if (++layer.Age >= layer.Interval || layer.PeakFree - free > (isLow ? reserve / 8 : limit - layer.Bytes))
-            {
-                layer.Age = 0;
-                layer.PeakFree = free;
-                await TryAsync(layer, () => MeasureAsync(layer));
-            }
-        }
-
-        // A container that is small or has stopped writing is not what is filling the disk.
-        if (isLow && grown.MaxBy(static l => l.Bytes) is { } largest && largest.Bytes >= reserve / 2 && largest.Bytes <= limit)
-        {
-            string reason = $"evicted: it had written {largest.Bytes >> 20} MiB when the node's free space fell below {reserve >> 20} MiB";
-            await TryAsync(largest, () => largest.Evict(reason));
-        }
-
-        async Task MeasureAsync(Layer layer)
-        {
-            var parameters = new ContainerInspectParameters { IncludeSize = true };
-            ContainerInspectResponse? state = await services.Access.CallIfExistsAsync<ContainerInspectResponse>(
-                (client, token) => client.Containers.InspectContainerAsync(layer.Id, parameters, token),
-                CancellationToken.None
-            );
-
-            // A run that has just finished keeps its files, and a quota replaces the default limit.
-            bool applies = state is { State.Running: true } && state.HostConfig?.StorageOpt?.ContainsKey("size") != true;
-            long bytes = applies ? state?.SizeRw ?? 0 : 0;
-            layer.Interval = Math.Min(2 * layer.Interval, MaxIntervalSeconds);
-            if (bytes > layer.Bytes)
-            {
-                layer.Interval = MinIntervalSeconds;
-                grown.Add(layer);
-            }
-
-            layer.Bytes = bytes;
-            if (bytes > limit)
-            {
-                await layer.Evict($"evicted: it exceeded the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
-            }
-        }
-
-        async Task TryAsync(Layer layer, Func<Task> call)
-        {
-            try
-            {
-                await call();
-            }
-            catch (Exception e)
-            {
-                // The next sample sees growth, and tries again.
-                layer.Bytes = 0;
-                DockerLog.DiskNotLimited(services.Logger, layer.Id, e.Message);
-            }
-        }
-    }
-
-    private sealed class Layer(DiskEviction owner, string id, Func<string, Task> evict) : IDisposable
+    internal sealed class Layer(DiskEviction owner, string id, Func<Task<long>> measure, Func<string, Task> evict) : IDisposable
     {
         public string Id => id;
 
+        public Func<Task<long>> Measure => measure;
+
         public Func<string, Task> Evict => evict;
+
+        /// <summary>Gets or sets the pending measurement, whose result is null if it fails.</summary>
+        public Task<long?>? Measurement { get; set; }
+
+        public Task Eviction { get; set; } = Task.CompletedTask;
 
         public long Bytes { get; set; }
 

@@ -172,7 +172,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     await _transfers.PreemptAsync(_container.KillAsync(stop));
                 }
 
-                using IDisposable? diskWatch = IsStandalone ? services.Eviction.Watch(services, _container.Id!, EvictAsync) : null;
+                using IDisposable? diskWatch = WatchDisk();
                 Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
                     c =>
                         c is null
@@ -183,11 +183,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     stop
                 );
                 ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
-                if (_evictionReason is { } reason)
-                {
-                    throw new TaskExitException(reason) { IsEvicted = true };
-                }
-
+                ThrowIfEvicted();
                 if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
                     throw Fatal("was never started");
@@ -326,6 +322,16 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             cancellationToken
         );
 
+    private IDisposable? WatchDisk() => IsStandalone ? services.Eviction.Watch(services, _container.Id!, EvictAsync) : null;
+
+    private void ThrowIfEvicted()
+    {
+        if (_evictionReason is { } reason)
+        {
+            throw new TaskExitException(reason) { IsEvicted = true };
+        }
+    }
+
     // Only removing the container releases its space.
     private Task EvictAsync(string reason)
     {
@@ -385,11 +391,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
     private async Task WaitHealthyAsync(CancellationToken stop)
     {
+        using IDisposable? diskWatch = WatchDisk();
         Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
             static c => c is null || ContainerExitStatus.HasEnded(c) || !ContainerExitStatus.IsStartingHealth(c),
             stop
         );
         ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
+        ThrowIfEvicted();
         if (now is null || ContainerExitStatus.HasEnded(now))
         {
             // Without a health check, the container may have ended already. Then the wait call reports its result.

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Swarm.Runtime.Docker.Tests.Engine;
+
+public sealed class DiskEvictionTests
+{
+    private const long GiB = 1L << 30;
+
+    private readonly List<DiskEviction.Layer> _layers = [];
+    private readonly List<string> _evicted = [];
+
+    [Fact]
+    public async Task Sample_OneMeasurementBlocks_EvictsOthersAndUsesItsResultLater()
+    {
+        var blocked = new TaskCompletionSource<long>();
+        Add("blocked", () => blocked.Task);
+        Add("writer", static () => Task.FromResult(11 * GiB));
+
+        await SampleAsync(free: 50 * GiB, seconds: 5);
+        Assert.Equal(["writer"], _evicted);
+
+        blocked.SetResult(11 * GiB);
+        await _layers[0].Measurement!;
+        await SampleAsync(free: 50 * GiB, seconds: 1);
+        Assert.Equal(["writer", "blocked"], _evicted);
+    }
+
+    [Theory]
+    [InlineData(GiB, GiB, "large")]
+    [InlineData(3 * GiB, GiB, "")]
+    [InlineData(GiB, GiB / 4, "")]
+    public async Task Sample_FreeSpaceDrops_EvictsOnlyTheLargestHeavyWriterBelowTheReserve(long free, long growth, string expected)
+    {
+        long written = 0;
+        Add("idle", static () => Task.FromResult(9 * GiB));
+        Add("small", () => Task.FromResult(written));
+        Add("large", () => Task.FromResult(2 * written));
+        await SampleAsync(free: 50 * GiB, seconds: 5);
+
+        written = growth;
+        await SampleAsync(free, seconds: 1);
+
+        Assert.Equal(expected, string.Join(' ', _evicted));
+    }
+
+    private void Add(string id, Func<Task<long>> measure)
+    {
+        _layers.Add(new DiskEviction.Layer(new DiskEviction(), id, measure, _ => EvictAsync()));
+
+        Task EvictAsync()
+        {
+            _evicted.Add(id);
+            return Task.CompletedTask;
+        }
+    }
+
+    private async Task SampleAsync(long free, int seconds)
+    {
+        for (int i = 0; i < seconds; i++)
+        {
+            Task sample = DiskEviction.SampleAsync([.. _layers], (free, 100 * GiB), 10 * GiB, NullLogger.Instance, Task.CompletedTask);
+            await sample.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
+        }
+    }
+}
