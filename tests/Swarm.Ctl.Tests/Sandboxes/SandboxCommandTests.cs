@@ -56,6 +56,7 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     [InlineData("missing", 125, "FailedToStart")]
     [InlineData("--max-output 1 app echo", 3, "the output is incomplete")]
     [InlineData("--collect /missing app echo", 3, "skipped '/missing'")]
+    [InlineData("--collect /missing app true", 125, "some files were not collected")]
     [InlineData("--allow-internet --process true", 125, "--allow-internet cannot be used with --process")]
     [InlineData("--allow-egress example.com app", 125, "example.com")]
     public async Task Run_WithAProblem_ExplainsIt(string words, int exit, string error)
@@ -82,6 +83,23 @@ public sealed class SandboxCommandTests : IAsyncLifetime
         Assert.Equal("data", await File.ReadAllTextAsync(local.At("src/work/src/a-b")));
         (await CtlAsync("cp", "./a:b", "c")).FailedWith("exactly one path");
         (await CtlAsync("cp", "nobody:/work", ".")).FailedWith("no sandbox, task or service");
+    }
+
+    [Fact]
+    [Needs(TestMachine.Linux)]
+    public async Task Copy_ToALink_IsRejected()
+    {
+        using var local = new TemporaryDirectory();
+        Directory.CreateDirectory(local.At("src"));
+        Directory.CreateDirectory(local.At("private"));
+        Directory.CreateSymbolicLink(local.At("work"), local.At("private"));
+        await File.WriteAllTextAsync(local.At("src/file"), "data");
+        await CreateAsync("alice");
+        (await CtlAsync("cp", local.At("src"), "alice:/work")).Succeeded();
+
+        (await CtlAsync("cp", "alice:/work", local.Root)).FailedWith("its local path is a symbolic link");
+
+        Assert.Empty(Directory.GetFileSystemEntries(local.At("private")));
     }
 
     [Fact]
@@ -136,6 +154,11 @@ public sealed class SandboxCommandTests : IAsyncLifetime
         {
             process.Listen(80, EchoAtEndAsync);
             return process.RunUntilKilledAsync();
+        }
+
+        if (process.Command is ["true"])
+        {
+            return Task.FromResult(0);
         }
 
         process.Write($"{string.Join(' ', process.Command)}|{process.InputText}");
