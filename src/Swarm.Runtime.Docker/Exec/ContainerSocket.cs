@@ -2,11 +2,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Core;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>A connection whose socket was created inside a container's network namespace.</summary>
-internal sealed class ContainerSocket(NetworkStream stream) : TaskConnection
+/// <summary>Opens connections from inside a container's network namespace.</summary>
+internal static class ContainerSocket
 {
     private static readonly IPAddress[] Loopbacks = [IPAddress.Loopback, IPAddress.IPv6Loopback];
 
@@ -22,35 +23,6 @@ internal sealed class ContainerSocket(NetworkStream stream) : TaskConnection
         }
 
         throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"nothing is listening on port {port} in the container");
-    }
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        stream.ReadAsync(buffer, cancellationToken);
-
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        stream.WriteAsync(buffer, cancellationToken);
-
-    public override Task CompleteWritesAsync(CancellationToken cancellationToken = default)
-    {
-        try
-        {
-            stream.Socket.Shutdown(SocketShutdown.Send);
-            return Task.CompletedTask;
-        }
-        catch (SocketException e)
-        {
-            return Task.FromException(new IOException(e.Message, e));
-        }
-    }
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-        {
-            stream.Dispose();
-        }
-
-        base.Dispose(disposing);
     }
 
     private static async Task<TaskConnection?> TryConnectAsync(ExecTarget target, IPAddress address, int port, CancellationToken stop)
@@ -70,7 +42,7 @@ internal sealed class ContainerSocket(NetworkStream stream) : TaskConnection
 
             socket.NoDelay = true;
             await socket.ConnectAsync(address, port, stop);
-            var connection = new ContainerSocket(new NetworkStream(socket, ownsSocket: true));
+            var connection = new SocketTaskConnection(new NetworkStream(socket, ownsSocket: true));
             socket = null;
             return connection;
         }

@@ -37,7 +37,7 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
                 return null;
             }
 
-            var connection = new Connection(new NetworkStream(socket, ownsSocket: true));
+            var connection = new SocketTaskConnection(new NetworkStream(socket, ownsSocket: true));
             socket = null;
             return connection;
         }
@@ -116,36 +116,4 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
     }
 
     private readonly record struct Listener(uint User, string Link);
-
-    private sealed class Connection(NetworkStream stream) : TaskConnection
-    {
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            stream.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            stream.WriteAsync(buffer, cancellationToken);
-
-        public override Task CompleteWritesAsync(CancellationToken cancellationToken = default)
-        {
-            try
-            {
-                stream.Socket.Shutdown(SocketShutdown.Send);
-                return Task.CompletedTask;
-            }
-            catch (SocketException e)
-            {
-                return Task.FromException(new IOException(e.Message, e));
-            }
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
-            {
-                stream.Dispose();
-            }
-
-            base.Dispose(disposing);
-        }
-    }
 }

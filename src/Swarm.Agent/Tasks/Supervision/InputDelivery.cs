@@ -136,24 +136,28 @@ internal sealed class InputDelivery(
     {
         await channel.SendAsync(new TaskFrame { Accepted = true }, cancellationToken);
         await using IAsyncEnumerator<TaskFile> files = channel.ReadFilesAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
-        bool hasFile = await files.MoveNextAsync();
-        if (hasFile && controller is ITaskFileSource target)
+        if (await files.MoveNextAsync())
         {
-            await target.WriteFilesAsync(GetFilesAsync(), cancellationToken);
-        }
-
-        return hasFile
-            ? throw new TaskControllerException("its executor cannot copy files")
-            : await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken);
-
-        async IAsyncEnumerable<TaskFile> GetFilesAsync()
-        {
-            while (hasFile)
+            ITaskFileSource target = controller as ITaskFileSource ?? throw new TaskControllerException("its executor cannot copy files");
+            _currentFile = files.Current;
+            await target.WriteFilesAsync(TrackFilesAsync(files), cancellationToken);
+            if (_currentFile is not null)
             {
-                _currentFile = files.Current;
-                yield return files.Current;
-                hasFile = await files.MoveNextAsync();
+                throw new TaskControllerException("its executor did not copy all files");
             }
         }
+
+        return await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken);
+    }
+
+    private async IAsyncEnumerable<TaskFile> TrackFilesAsync(IAsyncEnumerator<TaskFile> files)
+    {
+        do
+        {
+            _currentFile = files.Current;
+            yield return files.Current;
+        } while (await files.MoveNextAsync());
+
+        _currentFile = null;
     }
 }
