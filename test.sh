@@ -187,6 +187,11 @@ run_levels() {
   kind=$(kind_of "$1")
   [ "$kind" = project ] || filter=("--filter-$kind" "*$1*")
 
+  # These smoke tests only check source code, so they can share the machine with the fast suite.
+  local checks=Swarm.Architecture.Tests
+  if [[ ${#levels[@]} -gt 0 && " ${projects[*]} " = *" $checks "* ]]; then
+    start "Smoke-$checks${filter:+-$1}" "artifacts/bin/$checks/release/$checks" --filter-trait Level=Smoke --parallel none "${filter[@]}"
+  fi
   for project in "${projects[@]}"; do
     start "Fast-$project${filter:+-$1}" "artifacts/bin/$project/release/$project" "${filter[@]}"
   done
@@ -200,6 +205,7 @@ run_levels() {
   for level in "${levels[@]}"; do
     before=$(counted)
     for project in "${projects[@]}"; do
+      [ "$level-$project" != "Smoke-$checks" ] || continue
       local program=("artifacts/bin/$project/release/$project")
       if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ] && command -v linux.uml >/dev/null; then
         program=(eng/checks/kernel-tests.sh --no-build)

@@ -113,10 +113,14 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
         await tab.WaitAsync("one job is shown", "[...document.querySelectorAll('td a')].map(a => a.textContent).join() === 'mail-317'");
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task EachPage_HasNoBarriers_AndFitsItsScreen(bool isDarkPhone)
+    [Fact]
+    public Task EachPage_OnADarkPhone_HasNoBarriers_AndFitsItsScreen() => CheckPagesAsync(isDarkPhone: true);
+
+    [Fact]
+    [Level(TestLevel.Long)]
+    public Task EachPage_OnALaptop_HasNoBarriers_AndFitsItsScreen() => CheckPagesAsync(isDarkPhone: false);
+
+    private async Task CheckPagesAsync(bool isDarkPhone)
     {
         await using Tab tab = await shop.OpenAsync(screen: isDarkPhone ? Screens.Phone : null, isDark: isDarkPhone);
         foreach (string page in Pages)

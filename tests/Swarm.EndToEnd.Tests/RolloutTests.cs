@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.SignalR.Client;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Replaces the processes of the sample Shop as a Deployment of Kubernetes does: with a readiness probe, and with SIGTERM.</summary>
-[Level(TestLevel.Smoke)]
 public sealed class RolloutTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int Replicas = 3;

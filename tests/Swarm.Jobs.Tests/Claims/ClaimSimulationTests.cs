@@ -21,7 +21,7 @@ public sealed class ClaimSimulationTests
 
     [Fact]
     public void RandomFaults_BreakNoPromise() =>
-        SimulatedScenarios.AssertPass<Fault>(fast: 6, all: 200, static seed => new ClaimScenario(
+        SimulatedScenarios.AssertPass<Fault>(fast: 2, all: 200, static seed => new ClaimScenario(
             seed,
             [.. Enumerable.Range(0, ClaimScenario.Faults)]
         ));

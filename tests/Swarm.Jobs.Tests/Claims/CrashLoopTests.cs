@@ -12,9 +12,10 @@ public sealed class CrashLoopTests
     private const string Leader = "leader";
     private const string Replica = "replica/web.1";
 
-    public static MatrixTheoryData<string, bool, int> Scenarios => new([Key, Leader, Replica], [true, false], [1, 2]);
+    public static MatrixTheoryData<string, bool, int> Scenarios =>
+        new([Key, Leader, Replica], [true, false], Enumerable.Range(1, TestSeeds.Size(fast: 1, all: 2)));
 
-    public static MatrixTheoryData<bool, int> VolumesAndSeeds => new([true, false], [1, 2, 3, 4, 5, 6]);
+    public static MatrixTheoryData<bool, int> VolumesAndSeeds => new([true, false], Enumerable.Range(1, TestSeeds.Size(fast: 2, all: 6)));
 
     [Theory]
     [Slow]

@@ -10,7 +10,7 @@ public sealed class SimulatedHostsTests
 
     [Fact]
     public void RandomFaults_DoNoLastingHarm() =>
-        SimulatedScenarios.AssertPass<HostFaultKind>(fast: 2, all: 60, static seed => new HostScenario(seed));
+        SimulatedScenarios.AssertPass<HostFaultKind>(fast: 1, all: 60, static seed => new HostScenario(seed));
 
     [Fact]
     public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()

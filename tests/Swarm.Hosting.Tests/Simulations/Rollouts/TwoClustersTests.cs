@@ -18,7 +18,7 @@ public sealed class TwoClustersTests
     private static readonly int[] Older = [0, 1, 2];
     private static readonly int[] Younger = [3, 4, 5, 6];
 
-    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 3, all: 40)];
+    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 1, all: 40)];
 
     [Theory]
     [Slow(KeepFirstRow = true)]
