@@ -28,7 +28,7 @@ public class JobAttempt
     public long FencingToken { get; init; } = 1;
 
     /// <summary>Gets the time for which a schedule has added this job, in UTC. Null for all other jobs.</summary>
-    public DateTimeOffset? PlannedTime { get; init; }
+    public DateTimeOffset? ScheduledAt { get; init; }
 
     /// <summary>Gets the id of the schedule that has added this job, also after a trigger. Null for all other jobs.</summary>
     public string? ScheduleId { get; init; }

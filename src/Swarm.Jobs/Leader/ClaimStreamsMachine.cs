@@ -107,7 +107,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
         // A free host would not help a claim that waits for a running one of its group.
         if (
-            claim.Explanation.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit
+            claim.Explanation.WaitReason is WaitReason.NoCapacity or WaitReason.Limit
             && _heldOfGroup.ContainsKey((claim.Work, ClaimRecords.GetGroup(claim)))
         )
         {
@@ -251,7 +251,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
     private void OnWork(WorkStatus work, ChangeAction action)
     {
         bool hasWaiters = ClaimRules.Of(work.Work).IsJob
-            ? work.WaitReason is WaitReason.NoFreePlace or WaitReason.NoSpace or WaitReason.Limit
+            ? work.WaitReason is WaitReason.NoCapacity or WaitReason.NoSpace or WaitReason.Limit
                 || work.SuspectWaitReason != WaitReason.None
             : work.Waiting > 0;
         if (!hasWaiters || action == ChangeAction.Remove)

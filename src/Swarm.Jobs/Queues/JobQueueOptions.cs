@@ -19,7 +19,7 @@ public sealed class JobQueueOptions
 
     /// <summary>Gets or sets whether each handler starts on a thread of its own. Set it for synchronous handlers, so that they do not starve the thread pool.</summary>
     /// <value>Default: false. After its first real <c>await</c>, a handler continues on the thread pool.</value>
-    public bool UsesOwnThreads { get; set; }
+    public bool UseDedicatedThreads { get; set; }
 
     /// <summary>Gets or sets the time after which the token of an attempt is cancelled. A pause of the process does not count.</summary>
     /// <value>Default: null, which means no timeout. From 1 ms to 30 days.</value>
@@ -70,7 +70,7 @@ public sealed class JobQueueOptions
 
     internal void Validate(string queue)
     {
-        ClaimArguments.CheckOption(this, queue, Limits.Total ?? 1, 1, int.MaxValue, "Limits.Total");
+        ClaimArguments.CheckOption(this, queue, Limits.MaxConcurrency ?? 1, 1, int.MaxValue, "Limits.MaxConcurrency");
         ClaimArguments.CheckOption(this, queue, Limits.PerPartition ?? 1, 1, int.MaxValue, "Limits.PerPartition");
         foreach (TimeSpan delay in Retry.Delays)
         {

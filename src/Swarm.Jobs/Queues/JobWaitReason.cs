@@ -26,7 +26,7 @@ public enum JobWaitReason
     NoReadyHost,
 
     /// <summary>The hosts run as many jobs as their <see cref="JobQueueOptions.Concurrency"/> permits.</summary>
-    NoFreePlace,
+    NoCapacity,
 
     /// <summary>The results of ended jobs have filled the queue. They stay for <see cref="JobQueueOptions.Retention"/>.</summary>
     NoSpace,
@@ -35,7 +35,7 @@ public enum JobWaitReason
     Quorum,
 
     /// <summary>It may have ended the process of its last host, and must not share a host with another such job.</summary>
-    OtherSuspect,
+    Quarantined,
 
     /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
     LostHosts,

@@ -121,7 +121,7 @@ internal sealed class LongWaits
 
             return reached
                 .SelectMany(other => wantedBy[other])
-                .Any(claim => claim.Work == queue && claim.Explanation.WaitReason == WaitReason.NoFreePlace);
+                .Any(claim => claim.Work == queue && claim.Explanation.WaitReason == WaitReason.NoCapacity);
         }
     }
 }

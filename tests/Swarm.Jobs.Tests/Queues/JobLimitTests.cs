@@ -200,7 +200,7 @@ public sealed class JobLimitTests : IDisposable
     public void LimitChangesInARollout_TheStrictestApplies_UntilItsLastHostHasGone()
     {
         Start(static limits => limits.Total = 2, seconds: 1_000);
-        _world.With(static queue => queue.Limits.Total = 5);
+        _world.With(static queue => queue.Limits.MaxConcurrency = 5);
         EnqueueMany(20, partition: null);
 
         foreach (SimulatedMachine host in _world.Machines)

@@ -211,7 +211,7 @@ public sealed class LostHostTests : IDisposable
         Assert.Equal(20, _world.Mails.Count);
 
         Restart();
-        Assert.Equal((21, JobWaitReason.OtherSuspect), (_world.Mails.Count, _world.Find("9").WaitReason));
+        Assert.Equal((21, JobWaitReason.Quarantined), (_world.Mails.Count, _world.Find("9").WaitReason));
 
         void Restart()
         {

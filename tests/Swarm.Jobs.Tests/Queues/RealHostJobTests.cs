@@ -33,7 +33,7 @@ public sealed class RealHostJobTests : IDisposable
         const int Count = 60;
         using var allRun = new CountdownEvent(Count);
         using IHost host = Build(node =>
-            node.AddJobQueue<Work, Blocker>(static queue => (queue.UsesOwnThreads, queue.Concurrency) = (true, Count))
+            node.AddJobQueue<Work, Blocker>(static queue => (queue.UseDedicatedThreads, queue.Concurrency) = (true, Count))
                 .AddJobMiddleware<Yielder>()
                 .Services.AddSingleton(allRun)
         );

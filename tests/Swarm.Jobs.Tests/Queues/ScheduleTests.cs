@@ -16,7 +16,7 @@ public sealed class ScheduleTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
-    private IEnumerable<string> Times => _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:HH:mm:ss}");
+    private IEnumerable<string> Times => _world.Mails.Select(static run => $"{run.Attempt.ScheduledAt:HH:mm:ss}");
 
     [Fact]
     public void SeveralSchedules_ShareAHandler_EachWithItsArgumentsAndZone()
@@ -70,10 +70,10 @@ public sealed class ScheduleTests : IDisposable
 
     // Hangfire#546
     [Theory]
-    [InlineData(MissedTimes.RunOnce, "04 03:00")]
-    [InlineData(MissedTimes.Skip, "")]
-    [InlineData(MissedTimes.RunAll, "02 03:00,03 03:00,04 03:00")]
-    public void NightlyTimes_FallIntoAnOutage(MissedTimes missed, string expected)
+    [InlineData(MisfirePolicy.RunOnce, "04 03:00")]
+    [InlineData(MisfirePolicy.Skip, "")]
+    [InlineData(MisfirePolicy.RunAll, "02 03:00,03 03:00,04 03:00")]
+    public void NightlyTimes_FallIntoAnOutage(MisfirePolicy missed, string expected)
     {
         _world.OnMail = static run => run.WorkAsync(2);
         _world.Start(hosts: 1);
@@ -81,15 +81,15 @@ public sealed class ScheduleTests : IDisposable
 
         Restart(TimeSpan.FromDays(3.5));
 
-        Assert.Equal(expected, string.Join(',', _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:dd HH:mm}")));
-        Assert.Equal(missed == MissedTimes.Skip, Find("a")!.Problem is not null);
+        Assert.Equal(expected, string.Join(',', _world.Mails.Select(static run => $"{run.Attempt.ScheduledAt:dd HH:mm}")));
+        Assert.Equal(missed == MisfirePolicy.Skip, Find("a")!.Problem is not null);
     }
 
     [Fact]
     public void TimeOfEachSecond_AfterAWeekOfOutage_OnlyTheLastOnesRun()
     {
         _world.Start(hosts: 1);
-        Set("a", "* * * * * *", new() { Missed = MissedTimes.RunAll, MaxMissed = 5 });
+        Set("a", "* * * * * *", new() { Missed = MisfirePolicy.RunAll, MaxMissed = 5 });
 
         Restart(TimeSpan.FromDays(7));
 
@@ -114,7 +114,7 @@ public sealed class ScheduleTests : IDisposable
             expected,
             string.Join(
                 ',',
-                _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")
+                _world.Mails.Select(static run => $"{run.Attempt.ScheduledAt:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")
             )
         );
         Assert.Equal(overlap == CronOverlap.Replace, _world.Mails[0].Stop.IsCancellationRequested);
@@ -136,7 +136,7 @@ public sealed class ScheduleTests : IDisposable
     [Fact]
     public void Retries_EndWhenTheNextTimeIsDue_AndTheAlertEndsWithTheNextSuccess()
     {
-        _world.OnMail = static run => run.Attempt.PlannedTime!.Value.Minute == 1 ? throw new IOException("no paper") : Task.CompletedTask;
+        _world.OnMail = static run => run.Attempt.ScheduledAt!.Value.Minute == 1 ? throw new IOException("no paper") : Task.CompletedTask;
         _world.With(static queue => queue.Retry.UseJitter = false).Start(hosts: 1);
         Set("a", "* * * * *");
 

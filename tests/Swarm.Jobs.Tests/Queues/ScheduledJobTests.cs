@@ -227,6 +227,6 @@ public sealed class ScheduledJobTests : IDisposable
     private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler<EmptyJob>
     {
         public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
-            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.PlannedTime:HH:mm}"), attempt, cancellationToken);
+            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.ScheduledAt:HH:mm}"), attempt, cancellationToken);
     }
 }

@@ -116,7 +116,7 @@ public sealed class WaitingJobTests : IDisposable
 
         _world.Enqueue("other");
         _world.Enqueue("third");
-        Assert.Equal((JobWaitReason.None, JobWaitReason.NoFreePlace), (_world.Find("other").WaitReason, _world.Find("third").WaitReason));
+        Assert.Equal((JobWaitReason.None, JobWaitReason.NoCapacity), (_world.Find("other").WaitReason, _world.Find("third").WaitReason));
 
         Assert.Equal(JobWaitReason.Group, _world.Find("second").WaitReason);
         Assert.Contains(JobWaitReason.Group, ListReasons());

@@ -103,7 +103,7 @@ internal sealed class SimulatedApplication
         public async Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
         {
             await Task.Delay(TimeSpan.FromSeconds(3), time, cancellationToken);
-            place.Application.CompletedTimes.Add(attempt.PlannedTime);
+            place.Application.CompletedTimes.Add(attempt.ScheduledAt);
         }
     }
 

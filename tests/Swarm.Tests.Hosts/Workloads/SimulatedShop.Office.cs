@@ -66,7 +66,7 @@ internal sealed partial class SimulatedShop
     {
         node.AddJobQueue<Call, CallHandler>(static queue =>
             {
-                queue.Limits.Total = MaxCalls;
+                queue.Limits.MaxConcurrency = MaxCalls;
                 queue.Limits.PerPartition = MaxCallsOfPartition;
                 queue.Limits.Rate = new JobRate(CallRate, CallPeriod);
                 queue.Limits.RatePerPartition = new JobRate(CallRateOfPartition, CallPeriod);
@@ -167,7 +167,7 @@ internal sealed partial class SimulatedShop
                 OnCommittedJobStarted(attempt);
                 break;
             case StepKind.Planned:
-                RequireOneJob($"the time {attempt.PlannedTime:O} of {attempt.ScheduleId}", attempt);
+                RequireOneJob($"the time {attempt.ScheduledAt:O} of {attempt.ScheduleId}", attempt);
                 break;
             case StepKind.EndOfBatch:
                 RequireOneJob(attempt.JobId, attempt);
@@ -458,7 +458,7 @@ internal sealed partial class SimulatedShop
                     "interval",
                     "@every 25s",
                     new Step(StepKind.Planned),
-                    new() { Missed = MissedTimes.RunAll, MaxMissed = 3 }
+                    new() { Missed = MisfirePolicy.RunAll, MaxMissed = 3 }
                 );
     }
 }

@@ -375,7 +375,7 @@ internal sealed partial class ClaimController : IController
         }
 
         static bool MayNeverEnd(WaitReason reason) =>
-            reason is WaitReason.NoHost or WaitReason.NoReadyHost or WaitReason.Quorum or WaitReason.LostHosts or WaitReason.OtherSuspect;
+            reason is WaitReason.NoHost or WaitReason.NoReadyHost or WaitReason.Quorum or WaitReason.LostHosts or WaitReason.Quarantined;
     }
 
     private bool TryGrant(IControllerContext context, WorkIndex work)

@@ -140,7 +140,7 @@ internal static class ClaimPlacement
         }
 
         WaitReason[] obstacles = claim.Suspicions > 0 ? [.. candidates.Select(host => suspects!.FindObstacle(claim, host))] : [];
-        return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoFreePlace : obstacles.Max();
+        return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoCapacity : obstacles.Max();
     }
 
     /// <summary>Combines the limits of all hosts of a queue. During a deployment, both the old and the new ones hold.</summary>

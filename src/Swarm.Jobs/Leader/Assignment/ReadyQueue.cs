@@ -27,7 +27,7 @@ internal sealed class ReadyQueue : IEnumerable<ClaimEntry>
     public QueueLimits Limits { get; private set; } = NoLimits;
 
     /// <summary>Gets how many claims the limits of the whole queue let start.</summary>
-    public int Room => GetRoom(Limits.Total, _running, Limits.Rate, _starts);
+    public int Room => GetRoom(Limits.MaxConcurrency, _running, Limits.Rate, _starts);
 
     /// <summary>Gets the claim that starts next, if the limits of the whole queue permit it.</summary>
     public ClaimEntry? First => _permitted.Min?.Ready.Min;

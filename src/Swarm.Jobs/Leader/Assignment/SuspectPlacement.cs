@@ -88,7 +88,7 @@ internal sealed class SuspectPlacement
         bool spoilsTrial = isJob ? trial.Count > 0 : suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId);
         if (meetsJob || spoilsTrial || (suspect.NeedsIsolation && (isTrialFull || AreTrialsPaused)))
         {
-            return WaitReason.OtherSuspect;
+            return WaitReason.Quarantined;
         }
 
         // A host with a volume returns. A job can wait to spare the cluster that short outage, but endless work would be down meanwhile.

@@ -9,7 +9,7 @@ public sealed class JobLimitOptions
 {
     /// <summary>Gets or sets how many jobs run at the same time.</summary>
     /// <value>Default: null, which means no limit. At least 1.</value>
-    public int? Total { get; set; }
+    public int? MaxConcurrency { get; set; }
 
     /// <summary>Gets or sets how many jobs of each <see cref="EnqueueOptions.Partition"/> run at the same time.</summary>
     /// <value>Default: null, which means no limit. At least 1.</value>
@@ -26,11 +26,11 @@ public sealed class JobLimitOptions
     internal JobLimitOptions Copy() => (JobLimitOptions)MemberwiseClone();
 
     internal QueueLimits? ToMessage() =>
-        (Total, PerPartition, Rate, RatePerPartition) is (null, null, null, null)
+        (MaxConcurrency, PerPartition, Rate, RatePerPartition) is (null, null, null, null)
             ? null
             : new QueueLimits
             {
-                Total = (uint)(Total ?? 0),
+                Total = (uint)(MaxConcurrency ?? 0),
                 PerPartition = (uint)(PerPartition ?? 0),
                 Rate = Rate?.ToMessage(),
                 RatePerPartition = RatePerPartition?.ToMessage(),

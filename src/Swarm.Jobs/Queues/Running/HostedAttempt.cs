@@ -35,7 +35,7 @@ internal sealed class HostedAttempt : JobAttempt
             FencingToken = claim.FencingToken,
             Holder = holder,
             ScheduleId = claim.Job.Planned?.ScheduleId,
-            PlannedTime = claim.Job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
+            ScheduledAt = claim.Job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
             Partition = claim.Job.Partition.Length == 0 ? null : claim.Job.Partition,
             Headers = HeaderCodec.Read(claim.Job.Headers),
             Batch = claim.Job.Batch.Length == 0 ? null : ReadReference(claim.Job.Batch),

@@ -117,7 +117,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             }
 
             // Middleware that waits would leave the thread, so only the handler gets it.
-            return options.UsesOwnThreads && attempt.Holder is var (run, runner)
+            return options.UseDedicatedThreads && attempt.Holder is var (run, runner)
                 ? runner.RunBlockingCodeAsync(run, StartAsync)
                 : StartAsync();
         }

@@ -39,7 +39,7 @@ public sealed class JobScheduleInfo
         var options = new JobScheduleOptions
         {
             TimeZone = schedule.Rule.TimeZone,
-            Missed = (MissedTimes)schedule.Rule.Missed,
+            Missed = (MisfirePolicy)schedule.Rule.Missed,
             Overlap = (CronOverlap)schedule.Rule.Overlap,
             Partition = schedule.Job.Partition.Length == 0 ? null : schedule.Job.Partition,
             Priority = (JobPriority)schedule.Job.Priority,

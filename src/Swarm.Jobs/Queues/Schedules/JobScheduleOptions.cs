@@ -12,10 +12,10 @@ public sealed record JobScheduleOptions
     public string TimeZone { get; init; } = "UTC";
 
     /// <summary>Gets what happens to planned times that fall into an outage.</summary>
-    /// <value>Default: <see cref="MissedTimes.RunOnce"/>.</value>
-    public MissedTimes Missed { get; init; }
+    /// <value>Default: <see cref="MisfirePolicy.RunOnce"/>.</value>
+    public MisfirePolicy Missed { get; init; }
 
-    /// <summary>Gets how many missed times run with <see cref="MissedTimes.RunAll"/>. They are the last ones.</summary>
+    /// <summary>Gets how many missed times run with <see cref="MisfirePolicy.RunAll"/>. They are the last ones.</summary>
     /// <value>Default: 10. From 1 to 1,000.</value>
     public int MaxMissed { get; init; } = 10;
 
@@ -37,7 +37,7 @@ public sealed record JobScheduleOptions
         string? error = this switch
         {
             { MaxMissed: < 1 or > ClaimLimits.MaxMissedTimes } => $"set MaxMissed from 1 to {ClaimLimits.MaxMissedTimes}",
-            { Missed: MissedTimes.RunAll, Overlap: CronOverlap.Replace } =>
+            { Missed: MisfirePolicy.RunAll, Overlap: CronOverlap.Replace } =>
                 "with RunAll, the missed times would replace each other: use another Overlap",
             _ when !Enum.IsDefined(Missed) || !Enum.IsDefined(Overlap) => "use defined values for Missed and Overlap",
             _ => null,
@@ -55,14 +55,14 @@ public sealed record JobScheduleOptions
             Expression = cron,
             TimeZone = TimeZone,
             Missed = (ScheduleRule.Types.Missed)Missed,
-            MaxMissed = Missed == MissedTimes.RunAll ? (uint)MaxMissed : 0,
+            MaxMissed = Missed == MisfirePolicy.RunAll ? (uint)MaxMissed : 0,
             Overlap = (ScheduleRule.Types.Overlap)Overlap,
         };
     }
 }
 
 /// <summary>What a schedule does with planned times at which the cluster could not add their jobs.</summary>
-public enum MissedTimes
+public enum MisfirePolicy
 {
     /// <summary>The last of them runs, however late it is.</summary>
     RunOnce,
