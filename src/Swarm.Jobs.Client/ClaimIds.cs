@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>The ids of work and of claims, such as <c>queue/mail</c> and <c>queue/mail/order-7</c>. Thread-safe.</summary>
+/// <summary>The ids of work and of claims, such as <c>job/mail</c> and <c>job/mail/order-7</c>. Thread-safe.</summary>
 public static class ClaimIds
 {
     /// <summary>The kind of the resources that contain a <see cref="WorkStatus"/>.</summary>
@@ -17,7 +17,7 @@ public static class ClaimIds
     public const string FailureSuffix = ".failed";
 
     // In the order of WorkKind.
-    private static readonly string[] Prefixes = ["queue/", "key/", "leader/", Locks];
+    private static readonly string[] Prefixes = ["job/", "key/", "leader/", Locks];
 
     /// <summary>Gets the id of work. Names ignore case.</summary>
     public static string OfWork(WorkKind kind, string name) => Prefixes[(int)kind] + name.ToLowerInvariant();
@@ -52,7 +52,7 @@ public static class ClaimIds
     public static string Describe(string work) =>
         GetKind(work) switch
         {
-            WorkKind.Queue => $"the queue '{GetName(work)}'",
+            WorkKind.Job => $"the queue '{GetName(work)}'",
             WorkKind.Keyed => $"the keyed work '{GetName(work)}'",
             WorkKind.LeaderOnly => $"the leader-only work '{GetName(work)}'",
             _ => "the table of locks",
@@ -62,7 +62,7 @@ public static class ClaimIds
     public static string Describe(Claim claim) =>
         GetKind(claim.Work) switch
         {
-            WorkKind.Queue => $"the job '{claim.Key}' of {Describe(claim.Work)}",
+            WorkKind.Job => $"the job '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Keyed => $"the key '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Lock => $"the lock '{claim.Lock?.Name}'",
             _ => Describe(claim.Work),

@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 
 /// <summary>Says what the queues of applications do, and what they have done. Thread-safe.</summary>
 /// <remarks>
-/// A queue is selected by its name or its id, such as <c>sendmail</c> or <c>queue/sendmail</c>. All times in the results are milliseconds, and
+/// A queue is selected by its name or its id, such as <c>sendmail</c> or <c>job/sendmail</c>. All times in the results are milliseconds, and
 /// points in time count from 1970. Each method throws a <see cref="SwarmException"/>: NotFound for an unknown queue, InvalidArgument for a
 /// value out of its range, and Unavailable if there is no leader.
 /// </remarks>
@@ -171,6 +171,6 @@ public class JobHistoryOperations
         ArgumentNullException.ThrowIfNull(queue);
         return queue.Length == 0 || queue.Contains('/', StringComparison.Ordinal)
             ? queue.ToLowerInvariant()
-            : ClaimIds.OfWork(WorkKind.Queue, queue);
+            : ClaimIds.OfWork(WorkKind.Job, queue);
     }
 }

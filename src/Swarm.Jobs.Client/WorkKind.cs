@@ -5,7 +5,7 @@ namespace Swarm.Jobs;
 public enum WorkKind
 {
     /// <summary>A queue of jobs. One host runs each job.</summary>
-    Queue,
+    Job,
 
     /// <summary>A set of keys. One host owns each key.</summary>
     Keyed,

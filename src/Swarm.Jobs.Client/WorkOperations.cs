@@ -37,7 +37,7 @@ public class WorkOperations
         );
         var all = new List<WorkSummary>();
         WorkStatus[] byId = [.. response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal)];
-        foreach (WorkStatus status in byId.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Queue))
+        foreach (WorkStatus status in byId.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Job))
         {
             // A later version can have more kinds.
             if (ClaimIds.GetKind(status.Work) is not { } kind)
@@ -68,7 +68,7 @@ public class WorkOperations
     }
 
     /// <summary>Finds work by its id or its name. Both ignore case.</summary>
-    /// <param name="work">An id such as <c>queue/sendmail</c> or <c>lock/</c>, or a name such as <c>sendmail</c> or <c>locks</c>.</param>
+    /// <param name="work">An id such as <c>job/sendmail</c> or <c>lock/</c>, or a name such as <c>sendmail</c> or <c>locks</c>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">NotFound: the work does not exist. InvalidArgument: several kinds of work have this name.</exception>
     public virtual async Task<WorkSummary> ResolveAsync(string work, CancellationToken cancellationToken = default)
@@ -348,7 +348,7 @@ public class WorkOperations
     private async Task<WorkSummary> ResolveQueueAsync(string work, CancellationToken cancellationToken)
     {
         WorkSummary found = await ResolveAsync(work, cancellationToken);
-        return found.Kind == WorkKind.Queue
+        return found.Kind == WorkKind.Job
             ? found
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a queue");
     }
@@ -447,7 +447,7 @@ public class WorkOperations
             Get = new(),
         };
         ClaimResult result = await ExecuteAsync(command, cancellationToken);
-        string noun = work.Kind == WorkKind.Queue ? "job" : "key";
+        string noun = work.Kind == WorkKind.Job ? "job" : "key";
         return result.Claim ?? throw NotFound(work, $"{ClaimIds.Describe(work.Id)} has no {noun} '{key}'");
     }
 

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Jobs;
 
 /// <summary>One queue, one kind of keyed or leader-only work, or all locks. Immutable.</summary>
-/// <param name="Id">The id, for example <c>queue/sendmail</c>.</param>
+/// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
 /// <param name="Kind">The kind of the work.</param>
 /// <param name="Name">The name, in lower case. The locks have the name <c>locks</c>.</param>
 public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
@@ -36,6 +36,6 @@ public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
     /// <summary>Gets the rule, the next time, the history and the problem of the schedule. Null if there is none. Do not change it.</summary>
     public ScheduleStatus? Schedule { get; init; }
 
-    /// <summary>Extracts the name from a work ID, for example <c>sendmail</c> from <c>queue/sendmail</c>.</summary>
+    /// <summary>Extracts the name from a work ID, for example <c>sendmail</c> from <c>job/sendmail</c>.</summary>
     public static string GetName(string id) => ClaimIds.GetName(id);
 }

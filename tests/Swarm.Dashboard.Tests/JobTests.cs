@@ -15,13 +15,13 @@ public sealed class JobTests : IAsyncLifetime
     private static readonly string[] Paths =
     [
         "api/work",
-        "api/claims?work=queue/pay",
+        "api/claims?work=job/pay",
         "api/report",
         "api/causes",
-        "api/jobs?work=queue/pay&list=failed",
-        "api/jobs?work=queue/pay&list=succeeded",
-        "api/job?work=queue/pay&key=bad",
-        "api/job?work=queue/pay&key=good",
+        "api/jobs?work=job/pay&list=failed",
+        "api/jobs?work=job/pay&list=succeeded",
+        "api/job?work=job/pay&key=bad",
+        "api/job?work=job/pay&key=good",
         "api/schedules",
         "api/schedule?id=nightly",
         "api/overview",
@@ -55,7 +55,7 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Equal("PermanentJobException ---> IOException", job.Job.Error);
         Assert.Contains(nameof(PayHandler), job.Runs[0].StackTrace, StringComparison.Ordinal);
         Assert.DoesNotContain("at Swarm.Jobs.", job.Runs[0].StackTrace, StringComparison.Ordinal);
-        Assert.Equal(403, (await app.GetAsync("api/jobs?work=queue/pay&list=failed&error=a", "bob")).Status);
+        Assert.Equal(403, (await app.GetAsync("api/jobs?work=job/pay&list=failed&error=a", "bob")).Status);
         Assert.Contains("visa-card", (await ReadJobAsync(app, "good", "ana")).Data!.Arguments, StringComparison.Ordinal);
     }
 
@@ -73,7 +73,7 @@ public sealed class JobTests : IAsyncLifetime
                 site.MapSwarmDashboard(configure: static o => (o.ChangePolicy, o.ArgumentsPolicy) = (HeaderUsers.Operators, "Support"))
                     .RequireAuthorization(static policy => policy.RequireAuthenticatedUser())
         );
-        const string Retry = """{"kind":"retry","id":"queue/pay","key":"bad"}""";
+        const string Retry = """{"kind":"retry","id":"job/pay","key":"bad"}""";
 
         Assert.DoesNotMatch(
             @"\bann\b|visa-card|receipt",
@@ -104,7 +104,7 @@ public sealed class JobTests : IAsyncLifetime
             .EnqueueManyAsync(Enumerable.Range(0, 1_100).Select(static i => new Pay($"c{i}", new(""), true)));
         await WaitForFailuresAsync(1_102);
         CauseRow largest = (await app.GetAsync("api/causes")).Json.Deserialize(DashboardJson.Default.ListPageCauseRow)!.Rows[0];
-        string request = $$"""{"kind":"deleteJobs","id":"queue/pay","cause":"{{largest.Cause}}" """;
+        string request = $$"""{"kind":"deleteJobs","id":"job/pay","cause":"{{largest.Cause}}" """;
 
         ApiResult preview = await app.PostAsync("api/actions/preview", request + "}");
         await app.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
@@ -114,8 +114,8 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""{"kind":"deleteFailed","id":"queue/pay" """, "Deleted 2 failed jobs.", 1)]
-    [InlineData("""{"kind":"deleteJobs","id":"queue/pay","keys":["nope","bad","bad","good","later"]""", "Deleted 1 failed job.", 2)]
+    [InlineData("""{"kind":"deleteFailed","id":"job/pay" """, "Deleted 2 failed jobs.", 1)]
+    [InlineData("""{"kind":"deleteJobs","id":"job/pay","keys":["nope","bad","bad","good","later"]""", "Deleted 1 failed job.", 2)]
     public async Task Deletion_OfManyJobs_TakesOnlyThoseOfItsPreview(string request, string result, int left)
     {
         await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
@@ -132,7 +132,7 @@ public sealed class JobTests : IAsyncLifetime
     [Fact]
     public async Task Deletion_OfAnotherWaitingJobWithTheSameId_NeedsANewPreview()
     {
-        const string Request = """{"kind":"delete","id":"queue/pay","key":"z" """;
+        const string Request = """{"kind":"delete","id":"job/pay","key":"z" """;
         await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
         await _cluster.Client.Work.PauseAsync("pay");
         await AddAsync("z", fails: false);
@@ -145,11 +145,11 @@ public sealed class JobTests : IAsyncLifetime
 
     [Theory]
     [InlineData("api/report?range=year", 400)]
-    [InlineData("api/jobs?work=queue/pay&list=7", 400)]
-    [InlineData("api/jobs?work=queue/pay&list=failed&cause=xyz", 400)]
-    [InlineData("api/jobs?work=queue/pay&list=failed&from=-1", 400)]
+    [InlineData("api/jobs?work=job/pay&list=7", 400)]
+    [InlineData("api/jobs?work=job/pay&list=failed&cause=xyz", 400)]
+    [InlineData("api/jobs?work=job/pay&list=failed&from=-1", 400)]
     [InlineData("api/jobs?work=%00&list=failed", 404)]
-    [InlineData("api/job?work=queue/pay&key=", 400)]
+    [InlineData("api/job?work=job/pay&key=", 400)]
     [InlineData("api/schedule?id=", 404)]
     [InlineData("api/matches?text=", 400)]
     public async Task BadRequest_GetsAnErrorForPeople(string path, int status)
@@ -174,7 +174,7 @@ public sealed class JobTests : IAsyncLifetime
         ApiResult result = await app.SendAsync(
             HttpMethod.Post,
             "api/actions/preview",
-            """{"kind":"pauseQueue","id":"queue/pay"}""",
+            """{"kind":"pauseQueue","id":"job/pay"}""",
             site is null ? headers : [.. headers, ("Sec-Fetch-Site", site)]
         );
 
@@ -190,7 +190,7 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     private static async Task<JobPage> ReadJobAsync(DashboardApp app, string id, string user) =>
-        (await app.GetAsync($"api/job?work=queue/pay&key={id}", user)).Json.Deserialize(DashboardJson.Default.JobPage)!;
+        (await app.GetAsync($"api/job?work=job/pay&key={id}", user)).Json.Deserialize(DashboardJson.Default.JobPage)!;
 
     private Task<EnqueueResult> AddAsync(string id, bool fails) =>
         _host.GetRequiredService<IJobClient>().EnqueueAsync(new Pay("ann", new("visa-card"), fails), new() { Id = id });

@@ -51,7 +51,7 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Claims_OfALongQueue_AreLimitedForEachState()
     {
-        IReadOnlyList<ClaimRow> claims = (await ReadAsync("queue/mail")).Claims;
+        IReadOnlyList<ClaimRow> claims = (await ReadAsync("job/mail")).Claims;
 
         Assert.Equal(
             ["2 failed", "1 running", "100 waiting"],
@@ -63,7 +63,7 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Claims_WithAKey_HaveThisClaimWithoutItsData()
     {
-        string body = (await _app.GetAsync("api/claims?work=queue/mail&key=order-219")).Body;
+        string body = (await _app.GetAsync("api/claims?work=job/mail&key=order-219")).Body;
 
         Assert.Contains("order-219", body, StringComparison.Ordinal);
         Assert.DoesNotMatch($"{SampleWork.Data}|{Convert.ToBase64String(Encoding.UTF8.GetBytes(SampleWork.Data))}", body);
@@ -81,13 +81,13 @@ public sealed class WorkTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("retry", "queue/mail", "refund-1", "waiting")]
-    [InlineData("retryFailed", "queue/mail", "refund-2", "waiting")]
-    [InlineData("deleteFailed", "queue/mail", "refund-2", null)]
-    [InlineData("cancel", "queue/mail", "order-219", "cancelled")]
+    [InlineData("retry", "job/mail", "refund-1", "waiting")]
+    [InlineData("retryFailed", "job/mail", "refund-2", "waiting")]
+    [InlineData("deleteFailed", "job/mail", "refund-2", null)]
+    [InlineData("cancel", "job/mail", "order-219", "cancelled")]
     [InlineData("cancel", "key/tenant", "acme.com/eu", "stopping")]
-    [InlineData("delete", "queue/mail", "refund-1", null)]
-    [InlineData("revoke", "queue/mail", "order-100", "failed")]
+    [InlineData("delete", "job/mail", "refund-1", null)]
+    [InlineData("revoke", "job/mail", "order-100", "failed")]
     [InlineData("revoke", "lock/", "import", null)]
     public async Task Action_OnlyOfAnOperator_ChangesTheClaim(string kind, string work, string key, string? expected)
     {
@@ -106,14 +106,14 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Pause_WhileTheNumbersChange_LastsUntilResume()
     {
-        string pause = await PreviewAsync("pauseQueue", "queue/mail");
+        string pause = await PreviewAsync("pauseQueue", "job/mail");
         await _cluster.Client.Work.RetryFailedAsync("mail", TestContext.Current.CancellationToken);
 
         await _app.PostAsync("api/actions", pause);
-        Assert.True((await ReadAsync("queue/mail")).Work.IsPaused);
+        Assert.True((await ReadAsync("job/mail")).Work.IsPaused);
 
-        await _app.PostAsync("api/actions", await PreviewAsync("resumeQueue", "queue/mail"));
-        Assert.False((await ReadAsync("queue/mail")).Work.IsPaused);
+        await _app.PostAsync("api/actions", await PreviewAsync("resumeQueue", "job/mail"));
+        Assert.False((await ReadAsync("job/mail")).Work.IsPaused);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class WorkTests : IAsyncLifetime
         await _app.PostAsync("api/actions", await PreviewAsync("pauseSchedule", "report"));
         await _app.PostAsync("api/actions", await PreviewAsync("triggerSchedule", "report"));
         Assert.Contains("\"isPaused\":true", (await _app.GetAsync("api/schedule?id=report")).Body, StringComparison.Ordinal);
-        Assert.Equal("waiting", Assert.Single((await ReadAsync("queue/report")).Claims).State);
+        Assert.Equal("waiting", Assert.Single((await ReadAsync("job/report")).Claims).State);
 
         await _app.PostAsync("api/actions", await PreviewAsync("resumeSchedule", "report"));
         Assert.DoesNotContain("isPaused", (await _app.GetAsync("api/schedule?id=report")).Body, StringComparison.Ordinal);
@@ -141,10 +141,10 @@ public sealed class WorkTests : IAsyncLifetime
     [Theory]
     [InlineData("triggerSchedule", "mail", "", "does not exist")]
     [InlineData("resumeSchedule", "report", "", "is not paused")]
-    [InlineData("retryJobs", "queue/mail", "", "select jobs, or a cause")]
+    [InlineData("retryJobs", "job/mail", "", "select jobs, or a cause")]
     [InlineData("pauseQueue", "key/tenant", "", "Select a queue")]
-    [InlineData("delete", "queue/mail", "order-100", "Its state is 'running'")]
-    [InlineData("retry", "queue/mail", "other", "has no job 'other'")]
+    [InlineData("delete", "job/mail", "order-100", "Its state is 'running'")]
+    [InlineData("retry", "job/mail", "other", "has no job 'other'")]
     public async Task Preview_ImpossibleAction_SaysWhy(string kind, string work, string key, string error)
     {
         ApiResult preview = await _app.PostAsync("api/actions/preview", ToJson(kind, work, key));

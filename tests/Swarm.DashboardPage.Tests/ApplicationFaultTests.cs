@@ -35,7 +35,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
 
         await tab.SeeAsync("[aria-label='What fails'] a", Markup);
         await RequireOnlyTextAsync();
-        await tab.ShowAsync("work/queue%2Fsendmail/failed");
+        await tab.ShowAsync("work/job%2Fsendmail/failed");
         await RequireOnlyTextAsync();
         await tab.ClickAsync("td a", Markup);
         await tab.SeeAsync("h1", Markup);

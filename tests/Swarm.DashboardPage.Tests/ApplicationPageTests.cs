@@ -18,11 +18,11 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
         "keys",
         "hosts",
         "work/key%2Ftenant",
-        "work/queue%2Fexport",
-        "work/queue%2Fexport/running",
-        "work/queue%2Fsendmail/failed",
-        "work/queue%2Fsendmail/succeeded",
-        "job/queue%2Fsendmail/mail-317",
+        "work/job%2Fexport",
+        "work/job%2Fexport/running",
+        "work/job%2Fsendmail/failed",
+        "work/job%2Fsendmail/succeeded",
+        "job/job%2Fsendmail/mail-317",
     ];
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     [Fact]
     public async Task FailedJobs_HavePages_AndAFilter()
     {
-        await using Tab tab = await shop.OpenAsync("work/queue%2Fsendmail/failed");
+        await using Tab tab = await shop.OpenAsync("work/job%2Fsendmail/failed");
         await tab.SeeAsync("td a", "mail-");
         string first = await tab.RunAsync<string>("() => document.querySelector('td a').textContent");
 

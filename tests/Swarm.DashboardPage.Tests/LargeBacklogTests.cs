@@ -23,13 +23,13 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         "failures?page=10000",
         "schedules",
         "hosts",
-        "work/queue%2Fexport",
-        "work/queue%2Fexport/waiting",
-        "work/queue%2Fexport/waiting?partition=nobody",
-        "work/queue%2Fsendmail",
-        "work/queue%2Fsendmail/failed",
-        "work/queue%2Fsendmail/failed?error=mailbox",
-        "job/queue%2Fsendmail/mail-317",
+        "work/job%2Fexport",
+        "work/job%2Fexport/waiting",
+        "work/job%2Fexport/waiting?partition=nobody",
+        "work/job%2Fsendmail",
+        "work/job%2Fsendmail/failed",
+        "work/job%2Fsendmail/failed?error=mailbox",
+        "job/job%2Fsendmail/mail-317",
     ];
 
     private readonly SemaphoreSlim _pings = new(0);

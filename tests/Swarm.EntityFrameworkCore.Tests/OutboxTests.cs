@@ -113,7 +113,7 @@ public abstract class OutboxTests : IAsyncLifetime
         await UseAsync(
             static async (db, _) =>
             {
-                db.Add(new OutboxRow { Queue = "mail", Command = [0x08, 1, 0x12, 15, 0x0a, 10, .. "queue/mail"u8, 0x12, 1, .. "a"u8] });
+                db.Add(new OutboxRow { Queue = "mail", Command = [0x08, 1, 0x12, 15, 0x0a, 10, .. "job/mail"u8, 0x12, 1, .. "a"u8] });
                 await db.SaveChangesAsync();
             }
         );

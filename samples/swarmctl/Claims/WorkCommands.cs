@@ -49,7 +49,7 @@ internal static class WorkCommands
         );
 
     private static Argument<string> WorkArgument() =>
-        new("work name") { Description = "Name or ID of the work, for example sendmail, queue/sendmail or locks" };
+        new("work name") { Description = "Name or ID of the work, for example sendmail, job/sendmail or locks" };
 
     private static Command List(Cli cli)
     {
@@ -57,7 +57,7 @@ internal static class WorkCommands
         return cli.CreateCommand("ls", "List all work", flags.Symbols, async run =>
         {
             WorkSummary[] byId = Names.Sort(await run.Client.Work.ListAsync(run.Cancellation), static w => w.Id);
-            WorkSummary[] all = [.. byId.OrderBy(static w => w.Kind != WorkKind.Queue)];
+            WorkSummary[] all = [.. byId.OrderBy(static w => w.Kind != WorkKind.Job)];
             Struct[] messages = [.. all.Select(ToMessage)];
             run.PrintList(flags, messages, static m => ForeignText.Clean(m.Fields["id"].StringValue), () => WorkTable(all));
         });

@@ -43,7 +43,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         async Task<WorkSummary> GetQueueAsync()
         {
             WorkSummary work = await client.ResolveAsync(request.Id ?? "", cancellationToken);
-            Require(work.Kind == WorkKind.Queue, $"{ClaimIds.Describe(work.Id)} has no jobs. Select a queue");
+            Require(work.Kind == WorkKind.Job, $"{ClaimIds.Describe(work.Id)} has no jobs. Select a queue");
             return work;
         }
     }
@@ -197,7 +197,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     private WorkPlan Cancel(Claim claim)
     {
         WorkKind? kind = ClaimIds.GetKind(claim.Work);
-        Require(kind is WorkKind.Queue or WorkKind.Keyed, "you can cancel only jobs and keys");
+        Require(kind is WorkKind.Job or WorkKind.Keyed, "you can cancel only jobs and keys");
         Require(kind == WorkKind.Keyed || claim.State is State.Waiting or State.Running, claim, "cancel");
         string effect = claim.State == State.Running ? "Its host is requested to stop it." : "It will not start.";
         ActionPreview preview =
@@ -210,7 +210,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
 
     private WorkPlan Delete(Claim claim)
     {
-        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Queue, "you can delete only jobs");
+        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "you can delete only jobs");
         Require(claim.State != State.Running, claim, "delete");
         string continuations = claim.Job is { HasFollowers: true } ? " Jobs that follow it are cancelled." : "";
         string effect =
@@ -228,7 +228,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         string next = ClaimIds.GetKind(claim.Work) switch
         {
             _ when claim.Stop == Claim.Types.Stop.Cancel => "It does not start again.",
-            WorkKind.Queue => "The job fails.",
+            WorkKind.Job => "The job fails.",
             WorkKind.Lock => "The next waiter gets the lock.",
             _ => "It starts again, if possible on another host.",
         };

@@ -2,7 +2,7 @@
 namespace Swarm.Dashboard.Contract;
 
 /// <summary>One queue, one kind of keyed or leader-only work, or all locks.</summary>
-/// <param name="Id">The id, for example <c>queue/sendmail</c>.</param>
+/// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
 /// <param name="Kind">The kind: <c>queue</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
 /// <param name="Name">The name. Work of another kind can have the same name.</param>
 /// <param name="Hosts">The number of running hosts that have the code.</param>

@@ -42,9 +42,9 @@ internal sealed class ClusterReader(SwarmClient client)
         ];
         bool hasWork = work.Length > 0;
         return new Features(
-            Queues: Array.Exists(work, static w => ClaimIds.GetKind(w.Work) == WorkKind.Queue),
+            Queues: Array.Exists(work, static w => ClaimIds.GetKind(w.Work) == WorkKind.Job),
             Schedules: Array.Exists(work, static w => w.Schedules > 0),
-            Keys: Array.Exists(work, static w => ClaimIds.GetKind(w.Work) != WorkKind.Queue),
+            Keys: Array.Exists(work, static w => ClaimIds.GetKind(w.Work) != WorkKind.Job),
             Networks: hasWork && (await client.Networks.ListAsync(null, cancel)).Any(IsOfUser),
             Secrets: hasWork
                 && (await client.Secrets.ListAsync(null, cancel)).Count + (await client.Configs.ListAsync(null, cancel)).Count > 0,

@@ -169,7 +169,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
                 is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
                     or { WaitsForBatch: true }
                     or { Batch.Length: > 0 }
-            || ClaimIds.GetKind(command.Work) != WorkKind.Queue
+            || ClaimIds.GetKind(command.Work) != WorkKind.Job
         )
         {
             throw new SwarmException(

@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 internal sealed class ClaimRules
 {
     public static readonly ClaimRules Queue = new(
-        WorkKind.Queue,
+        WorkKind.Job,
         Action.Enqueue,
         Action.Succeeded,
         Action.Unreadable,
@@ -99,7 +99,7 @@ internal sealed class ClaimRules
     public static ClaimRules Of(string work) =>
         ClaimIds.GetKind(work).GetValueOrDefault() switch
         {
-            WorkKind.Queue => Queue,
+            WorkKind.Job => Queue,
             WorkKind.Keyed => Keyed,
             WorkKind.LeaderOnly => LeaderOnly,
             _ => Lock,

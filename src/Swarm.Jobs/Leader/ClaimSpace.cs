@@ -19,7 +19,7 @@ internal static class ClaimSpace
     public static long GetPool(this MemoryBudget budget, WorkKind kind)
     {
         long keys = Math.Min(budget.Bytes / 4, MaxKeyBytes);
-        return kind == WorkKind.Queue ? budget.Bytes - keys : keys;
+        return kind == WorkKind.Job ? budget.Bytes - keys : keys;
     }
 
     /// <summary>Gets the size of the history of all queues. It is not a part of the pools, and it gives way when they are nearly full.</summary>
@@ -46,7 +46,7 @@ internal static class ClaimSpace
     /// <param name="own">Its size.</param>
     /// <param name="used">The size of all queues.</param>
     public static bool IsOverfull(this MemoryBudget budget, long own, long used) =>
-        used > budget.GetPool(WorkKind.Queue) / 64 * 63 && own > budget.GetLimit(WorkKind.Queue, own, used);
+        used > budget.GetPool(WorkKind.Job) / 64 * 63 && own > budget.GetLimit(WorkKind.Job, own, used);
 
     /// <summary>Gets whether a manager with this space can keep claims of a size.</summary>
     public static bool CanHold(this MemoryBudget budget, long bytes) => !budget.IsLimitedByMemory || bytes <= GetMax(budget.Bytes);

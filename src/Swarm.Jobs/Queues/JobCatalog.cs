@@ -51,7 +51,7 @@ internal sealed class JobCatalog
     public QueueWork? FindQueue(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return _byId.GetValueOrDefault(ClaimIds.OfWork(WorkKind.Queue, name));
+        return _byId.GetValueOrDefault(ClaimIds.OfWork(WorkKind.Job, name));
     }
 
     // Ids with ascending ends are side by side in the store, so a log entry copies few nodes of its trees.

@@ -215,7 +215,7 @@ public static class SwarmBuilderJobExtensions
         Func<WorkOffer, JobQueueOptions, IServiceProvider, QueueWork> create
     )
     {
-        string id = builder.AddClaims(WorkKind.Queue, name, type);
+        string id = builder.AddClaims(WorkKind.Job, name, type);
         IServiceCollection services = builder.Services;
         WorkOptions.Add(services, name, configure);
         services.AddSingleton<ClaimWork>(s =>

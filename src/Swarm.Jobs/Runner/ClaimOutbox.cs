@@ -50,7 +50,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     public int UnreportedJobs =>
         _waiting.Count(static pending =>
             pending.Command.ActionCase is ClaimAction.Succeeded or ClaimAction.Failed
-            && ClaimIds.GetKind(pending.Command.Work) == WorkKind.Queue
+            && ClaimIds.GetKind(pending.Command.Work) == WorkKind.Job
         );
 
     public static SwarmException Stopped() =>

@@ -33,7 +33,7 @@ internal sealed class RunRules
     public static RunRules Of(WorkKind kind) =>
         kind switch
         {
-            WorkKind.Queue => Queue,
+            WorkKind.Job => Queue,
             WorkKind.Keyed => Keyed,
             WorkKind.LeaderOnly => LeaderOnly,
             _ => Lock,

@@ -42,7 +42,7 @@ public sealed class WorkCommandTests
             (await manager.CtlAsync("work", "ls")).Succeeded().Output
         );
 
-        (await manager.CtlAsync("work", "resume", "queue/mail")).Succeeded();
+        (await manager.CtlAsync("work", "resume", "job/mail")).Succeeded();
         Assert.False((await manager.Client.Work.ResolveAsync("mail", TestContext.Current.CancellationToken)).IsPaused);
     }
 
@@ -67,10 +67,10 @@ public sealed class WorkCommandTests
         await using TestManager manager = await StartAsync();
         await manager.WriteAsync(static tx =>
         {
-            ClaimRecords.Write(tx, OfHost("queue/mail", "d", State.Running));
+            ClaimRecords.Write(tx, OfHost("job/mail", "d", State.Running));
             for (int i = 0; i < 120; i++)
             {
-                ClaimRecords.Write(tx, OfHost("queue/mail", $"{i}", State.Succeeded));
+                ClaimRecords.Write(tx, OfHost("job/mail", $"{i}", State.Succeeded));
             }
         });
 
@@ -89,7 +89,7 @@ public sealed class WorkCommandTests
                 tx,
                 new Claim
                 {
-                    Work = "queue/mail",
+                    Work = "job/mail",
                     Key = "d",
                     Job = new(),
                     DelayMs = TimeSpan.MillisecondsPerDay,
@@ -121,7 +121,7 @@ public sealed class WorkCommandTests
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Work = "queue/report",
+            Work = "job/report",
             Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -186,7 +186,7 @@ public sealed class WorkCommandTests
         {
             var claim = new Claim
             {
-                Work = "queue/mail",
+                Work = "job/mail",
                 Key = $"large-{i}",
                 State = State.Failed,
                 Job = new() { Arguments = data },
@@ -228,7 +228,7 @@ public sealed class WorkCommandTests
                 tx,
                 new WorkStatus
                 {
-                    Work = "queue/mail",
+                    Work = "job/mail",
                     Waiting = 1,
                     Failed = 2,
                 }
@@ -248,7 +248,7 @@ public sealed class WorkCommandTests
                 tx,
                 new Claim
                 {
-                    Work = "queue/mail",
+                    Work = "job/mail",
                     Key = "a",
                     Job = new(),
                 }
@@ -277,14 +277,14 @@ public sealed class WorkCommandTests
             Problem = "unknown time zone",
             History = { missed },
         };
-        await manager.WriteAsync(tx => ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report", Schedule = schedule }));
+        await manager.WriteAsync(tx => ClaimRecords.Write(tx, new WorkStatus { Work = "job/report", Schedule = schedule }));
         return manager;
     }
 
     private static Claim Failed(string id) =>
         new()
         {
-            Work = "queue/mail",
+            Work = "job/mail",
             Key = id,
             Job = new(),
             State = State.Failed,

@@ -74,7 +74,7 @@ public sealed class FaultyShop : IAsyncLifetime
     /// <summary>Invents the numbers of the last hour, for pictures.</summary>
     internal Task AddPastAsync() => Cluster.Writer.SubmitAsync("test", static tx =>
         {
-            long now = ClaimRecords.FindWork(tx, "queue/sendmail")!.Minute.StartMs;
+            long now = ClaimRecords.FindWork(tx, "job/sendmail")!.Minute.StartMs;
             for (int ago = 1; ago < 60; ago++)
             {
                 long start = now - (ago * HistoryRecords.MinuteMs);
@@ -90,7 +90,7 @@ public sealed class FaultyShop : IAsyncLifetime
                     WaitedMs = jobs * waiting * 20,
                     MaxWaiting = waiting,
                 };
-                HistoryRecords.Write(tx, HistoryRecords.GetId(HistorySeries.Minutes, "queue/sendmail", start), new() { Period = period });
+                HistoryRecords.Write(tx, HistoryRecords.GetId(HistorySeries.Minutes, "job/sendmail", start), new() { Period = period });
             }
         });
 

@@ -107,7 +107,7 @@ public sealed class StartAndStopTests : IDisposable
 
         // Hangfire#2070: a worker took new jobs after SIGTERM.
         Assert.Equal(["job ended", "service stopped"], _events);
-        Assert.Equal((1, 3), (_world.Mails.Count, _world.Claims("queue/mail").Length));
+        Assert.Equal((1, 3), (_world.Mails.Count, _world.Claims("job/mail").Length));
     }
 
     [Theory]
@@ -145,7 +145,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Await(stopped);
         _world.RunFor(0.1);
         Assert.DoesNotContain(ClaimRecords.GetAllLeases(_world.State), lease => lease.NodeId == host.Node.NodeId);
-        Assert.True(_world.Claims("queue/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Crashes: null }]);
+        Assert.True(_world.Claims("job/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Crashes: null }]);
     }
 
     [Fact]

@@ -11,7 +11,7 @@ namespace Swarm.Jobs.Tests;
 /// <summary>Tests which commands and stored records the leader accepts.</summary>
 public sealed class ClaimFormatTests : IDisposable
 {
-    private const string Queue = "queue/mail";
+    private const string Queue = "job/mail";
     private static readonly ClaimCommand Target = new()
     {
         Work = Queue,
@@ -195,7 +195,7 @@ public sealed class ClaimFormatTests : IDisposable
     [InlineData(ClaimRecords.ScheduleKind)]
     public void Record_FromAnIncompatibleVersion_FailsToLoad(string kind)
     {
-        byte[] untyped = [0x0a, 10, .. "queue/mail"u8];
+        byte[] untyped = [0x0a, 10, .. "job/mail"u8];
         var resource = new Resource
         {
             Id = "old",

@@ -8,7 +8,7 @@ namespace Swarm.Jobs.Tests;
 
 public sealed class ClaimRecordTests
 {
-    private const string Queue = "queue/mail";
+    private const string Queue = "job/mail";
 
     // A restored cluster has none of these leases, so it could never clear the job of having crashed their hosts.
     [Theory]

@@ -34,7 +34,7 @@ public sealed class CrashLoopTests
         AssertOnlyStopped(world, poison, all, crashes: 3);
         Assert.True(world.IsHealthy);
         Assert.DoesNotContain(world.Claims, static job =>
-            job is { Work: "queue/mail", State: Claim.Types.State.Waiting or Claim.Types.State.Failed }
+            job is { Work: "job/mail", State: Claim.Types.State.Waiting or Claim.Types.State.Failed }
         );
         string culprit = poison switch
         {
@@ -308,7 +308,7 @@ public sealed class CrashLoopTests
         world.RunFor(200);
 
         AssertOnlyStopped(world, "job/bad", all, crashes: 3 + earlierCrashes);
-        Assert.Equal("queue/mail", Assert.Single(world.Claims, static claim => claim.State == Claim.Types.State.Failed).Work);
+        Assert.Equal("job/mail", Assert.Single(world.Claims, static claim => claim.State == Claim.Types.State.Failed).Work);
     }
 
     [Fact]
@@ -325,11 +325,11 @@ public sealed class CrashLoopTests
         {
             world.Kill(worker, silently: true);
             world.Call(0, static c => c.Mails.ResumeAsync());
-            world.Until(() => world.Claims("queue/mail")[0].State == Claim.Types.State.Running);
+            world.Until(() => world.Claims("job/mail")[0].State == Claim.Types.State.Running);
             world.Call(0, static c => c.Mails.PauseAsync());
             world.Start(worker);
             world.RunFor(15);
-            Claim job = world.Claims("queue/mail")[0];
+            Claim job = world.Claims("job/mail")[0];
             Assert.Equal((0u, 1), (job.Crashes.Deaths, job.CountLostHosts()));
         }
 

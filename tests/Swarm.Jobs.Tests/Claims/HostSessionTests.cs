@@ -38,7 +38,7 @@ public sealed class HostSessionTests : IDisposable
         StartWithSender();
         Task<EnqueueResult> call = BeginWithoutResponse(static c => c.Jobs.EnqueueAsync(new Mail("a")));
         Assert.Equal(1, _world.Starts("a"));
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
         if (fault == Fault.Election)
         {
             _world.Kill(_world.Leader);
@@ -103,11 +103,11 @@ public sealed class HostSessionTests : IDisposable
     }
 
     [Theory]
-    [InlineData(ClaimAction.Pause, ClaimAction.Resume, "queue/mail")]
-    [InlineData(ClaimAction.Cancel, ClaimAction.Retry, "queue/mail")]
-    [InlineData(ClaimAction.Delete, ClaimAction.Enqueue, "queue/mail")]
+    [InlineData(ClaimAction.Pause, ClaimAction.Resume, "job/mail")]
+    [InlineData(ClaimAction.Cancel, ClaimAction.Retry, "job/mail")]
+    [InlineData(ClaimAction.Delete, ClaimAction.Enqueue, "job/mail")]
     [InlineData(ClaimAction.AddKey, ClaimAction.Cancel, "key/tenant")]
-    [InlineData(ClaimAction.PauseSchedule, ClaimAction.ResumeSchedule, "queue/mail")]
+    [InlineData(ClaimAction.PauseSchedule, ClaimAction.ResumeSchedule, "job/mail")]
     public void Resend_AfterAnotherHostUndidTheCommand_ChangesNothing(ClaimAction action, ClaimAction undo, string work)
     {
         StartWithSender();
@@ -233,7 +233,7 @@ public sealed class HostSessionTests : IDisposable
         _world.Call(0, static c => c.Mails.ResumeAsync());
 
         Assert.Equal("a", Send().Results[1].Claim.Key);
-        Assert.False(ClaimRecords.FindWork(_world.State, "queue/mail")!.IsPaused);
+        Assert.False(ClaimRecords.FindWork(_world.State, "job/mail")!.IsPaused);
 
         ClaimResults Send() =>
             _world.Call(0, c => new Api.Ext.Claims.ClaimsClient(c.Node.Client.Invoker).WriteAsync(call, headers).ResponseAsync);
@@ -242,7 +242,7 @@ public sealed class HostSessionTests : IDisposable
     private static ClaimCommand CreateAdd(string key) =>
         new()
         {
-            Work = "queue/mail",
+            Work = "job/mail",
             Key = key,
             Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") } },
         };

@@ -119,7 +119,7 @@ public sealed class RestoreTests : IDisposable
         Exception? error = Record.Exception(() => Start(_new, shards: 2).Restore(_old.SaveBackup()));
 
         Assert.Contains("has 3 shards in the backup, but 2 in this cluster", error?.Message, StringComparison.Ordinal);
-        Assert.Empty(_new.Claims("queue/mail"));
+        Assert.Empty(_new.Claims("job/mail"));
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class RestoreTests : IDisposable
         List<BackupPart> backup = _old.SaveBackup();
         _old.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
 
-        Assert.Equal(["work/queue/mail has changed since the backup"], _old.Restore(backup).Differences);
+        Assert.Equal(["work/job/mail has changed since the backup"], _old.Restore(backup).Differences);
 
         _old.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
     }
@@ -142,7 +142,7 @@ public sealed class RestoreTests : IDisposable
         Start(_new).Restore(backup);
         _new.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
 
-        Assert.Equal(["work/queue/mail has changed since the backup"], _new.Restore(backup).Differences);
+        Assert.Equal(["work/job/mail has changed since the backup"], _new.Restore(backup).Differences);
 
         _new.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
     }
@@ -157,7 +157,7 @@ public sealed class RestoreTests : IDisposable
 
         Enqueue(_new, "new", bytes: 1, group: "one");
 
-        Assert.Equal(["old", "new"], _new.Claims("queue/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
+        Assert.Equal(["old", "new"], _new.Claims("job/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
     }
 
     [Fact]
@@ -290,7 +290,7 @@ public sealed class RestoreTests : IDisposable
     private static string[] Describe(ClaimWorld world) =>
         [
             .. world
-                .Claims("queue/mail")
+                .Claims("job/mail")
                 .Select(static c =>
                     $"{c.Key} {c.State} {c.Position} {c.Job.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Job.Arguments.Length} {c.Job.Result.Length}"
                 ),
@@ -302,7 +302,7 @@ public sealed class RestoreTests : IDisposable
     private static string[] RunAll(ClaimWorld world)
     {
         Dictionary<string, string> groups = world
-            .Claims("queue/mail")
+            .Claims("job/mail")
             .ToDictionary(static c => c.Key, static c => c.DelayMs > 0 ? "delayed" : c.Job.Group);
         world.Mails.Clear();
         world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());

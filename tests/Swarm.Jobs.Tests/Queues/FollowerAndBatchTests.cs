@@ -35,7 +35,7 @@ public sealed class FollowerAndBatchTests : IDisposable
 
         Assert.Equal(["first", "mail", "parcel"], Started);
         Assert.Equal([0, 5, 8], _world.Mails.Select(run => (int)(run.Started - _world.Mails[0].Started).TotalSeconds));
-        Assert.Equal("mail", Assert.Single(_world.Claims("queue/mail")).Key);
+        Assert.Equal("mail", Assert.Single(_world.Claims("job/mail")).Key);
     }
 
     // Hangfire#1830
@@ -52,7 +52,7 @@ public sealed class FollowerAndBatchTests : IDisposable
 
         _world.RunFor(5);
         Assert.Equal(100, _world.Starts("follower"));
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class FollowerAndBatchTests : IDisposable
             });
         _world.RunFor(60);
 
-        Assert.Equal(300, _world.Claims("queue/mail").Count(static job => job is { State: Claim.Types.State.Cancelled, Key: not "0" }));
+        Assert.Equal(300, _world.Claims("job/mail").Count(static job => job is { State: Claim.Types.State.Cancelled, Key: not "0" }));
         Assert.Equal(end == "cancel", _world.Find("0") is not null);
     }
 

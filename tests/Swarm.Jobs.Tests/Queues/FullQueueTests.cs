@@ -57,7 +57,7 @@ public sealed class FullQueueTests : IDisposable
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.RunFor(30);
 
-        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.1);
         Assert.Equal(JobWaitReason.NoSpace, _world.Find("400").WaitReason);
         Assert.Contains("retained", Fill(bytes: 1).Message, StringComparison.Ordinal);
         RequireOtherWork();
@@ -78,7 +78,7 @@ public sealed class FullQueueTests : IDisposable
         }
 
         Assert.Equal(SwarmErrorCode.ResourceExhausted, error?.Code);
-        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.1);
         RequireOtherWork();
 
         _world.RunFor(25 * 60);
@@ -95,7 +95,7 @@ public sealed class FullQueueTests : IDisposable
 
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 1);
-        int stored = _world.Claims("queue/mail").Length;
+        int stored = _world.Claims("job/mail").Length;
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.RunFor(20);
 
@@ -114,23 +114,23 @@ public sealed class FullQueueTests : IDisposable
         _world.OnMail = static _ => throw new IOException(new string('x', 1_000));
         Start(static queue => queue.Retry.MaxRetries = 0).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 1);
-        int stored = _world.Claims("queue/mail").Length;
+        int stored = _world.Claims("job/mail").Length;
 
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.Until(() => _world.Mails.Count == stored);
         _world.RunFor(3);
 
-        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.15);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.15);
         Assert.StartsWith(
             "the queue was full",
-            _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message,
+            _world.Find(_world.Claims("job/mail").MaxBy(static c => c.Position)!.Key).Error?.Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("swarmctl work delete queue/mail --failed", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("swarmctl work delete job/mail --failed", _world.Machines[0].Health.Description, StringComparison.Ordinal);
         RequireOtherWork();
         Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
         _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
     }
 
     [Theory]
@@ -146,7 +146,7 @@ public sealed class FullQueueTests : IDisposable
 
         _world.RunFor(seconds is null ? 7_200 : 4);
 
-        Assert.Equal(left, _world.Claims("queue/mail").Length);
+        Assert.Equal(left, _world.Claims("job/mail").Length);
     }
 
     [Fact]
@@ -155,9 +155,9 @@ public sealed class FullQueueTests : IDisposable
         Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Enqueue("a");
 
-        _world.Send(0, ClaimCommand.ActionOneofCase.DeleteIfFailed, _world.Claims("queue/mail")[0]);
+        _world.Send(0, ClaimCommand.ActionOneofCase.DeleteIfFailed, _world.Claims("job/mail")[0]);
 
-        Assert.Single(_world.Claims("queue/mail"));
+        Assert.Single(_world.Claims("job/mail"));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class FullQueueTests : IDisposable
                 0,
                 new ClaimCommand
                 {
-                    Work = "queue/mail",
+                    Work = "job/mail",
                     Key = "manual",
                     Enqueue = new() { Job = new() },
                 }
@@ -204,7 +204,7 @@ public sealed class FullQueueTests : IDisposable
         const long Mebibyte = 1024 * 1024;
         var space = new MemoryBudget(container * Mebibyte / 4 * 3);
 
-        Assert.Equal(queue, space.GetLimit(WorkKind.Queue, own: 0, used: 0) / Mebibyte);
+        Assert.Equal(queue, space.GetLimit(WorkKind.Job, own: 0, used: 0) / Mebibyte);
         Assert.Equal(keys, space.GetPool(WorkKind.Keyed) / Mebibyte);
         Assert.InRange(MemoryBudget.GetMemoryForRestore(space.MaxRestoreBytes) - space.Memory!.Value, 0, 16);
     }
@@ -238,7 +238,7 @@ public sealed class FullQueueTests : IDisposable
 
         Exception? error = Record.Exception(() => other.Restore(parts));
 
-        Assert.Equal(advice is null ? _world.Claims("queue/mail").Length : 0, other.Claims("queue/mail").Length);
+        Assert.Equal(advice is null ? _world.Claims("job/mail").Length : 0, other.Claims("job/mail").Length);
         Assert.Contains(advice ?? "none", error?.Message ?? "none", StringComparison.Ordinal);
     }
 
@@ -258,8 +258,8 @@ public sealed class FullQueueTests : IDisposable
         other.Restore(_world.SaveBackup());
 
         Assert.Equal(JobWaitReason.NoSpace, _world.Find($"{Count}").WaitReason);
-        Assert.Equal(Count, other.Claims("queue/mail").Length);
-        Assert.Equal(_world.Mails.Count, other.Claims("queue/mail").Count(claim => claim.Job.Result.ToStringUtf8() == result));
+        Assert.Equal(Count, other.Claims("job/mail").Length);
+        Assert.Equal(_world.Mails.Count, other.Claims("job/mail").Count(claim => claim.Job.Result.ToStringUtf8() == result));
         RequireOtherWork();
     }
 

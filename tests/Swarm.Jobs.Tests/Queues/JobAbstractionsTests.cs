@@ -13,7 +13,7 @@ public sealed class JobAbstractionsTests
         foreach (string text in texts)
         {
             Assert.Equal(ClaimIds.IsValidKey(text), Record.Exception(() => new JobReference("mail", text)) is null);
-            Assert.Equal(ClaimIds.IsValidName(WorkKind.Queue, text), Record.Exception(() => new JobReference(text, "id")) is null);
+            Assert.Equal(ClaimIds.IsValidName(WorkKind.Job, text), Record.Exception(() => new JobReference(text, "id")) is null);
         }
     }
 

@@ -46,7 +46,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             {
                 new ClaimCommand
                 {
-                    Work = "queue/mail",
+                    Work = "job/mail",
                     Key = "7",
                     Get = new(),
                 },
@@ -89,7 +89,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             [
                 (await client.JobHistory.GetJobAsync("mail", "a")).ToByteArray(),
                 (await control.ListResourcesAsync(new())).ToByteArray(),
-                (await control.GetResourceAsync(new() { ResourceId = "queue/mail/a" })).ToByteArray(),
+                (await control.GetResourceAsync(new() { ResourceId = "job/mail/a" })).ToByteArray(),
             ];
         }
     }

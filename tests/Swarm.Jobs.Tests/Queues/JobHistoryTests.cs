@@ -44,7 +44,7 @@ public sealed class JobHistoryTests : IDisposable
 
         JobDetails job = Get("a");
         JobRun run = Assert.Single(job.Runs);
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
         Assert.True(job is { IsStored: false, HasData: true, Job: { State: State.Succeeded, Job.Partition: "acme" } });
         Assert.Equal(
             ("""{"to":"ann"}""", "sent"),
@@ -414,7 +414,7 @@ public sealed class JobHistoryTests : IDisposable
             world.Call(0, static c => c.Mails.PauseAsync());
             while (Record.Exception(() => world.Enqueue(new string('x', 20_000), new())) is not SwarmException) { }
 
-            return world.Claims("queue/mail").Length;
+            return world.Claims("job/mail").Length;
         }
     }
 
@@ -491,7 +491,7 @@ public sealed class JobHistoryTests : IDisposable
         _world.RunFor(PastRetention);
 
         Assert.Equal(
-            [" bill-acme", "key/tenant ACME", "queue/mail order-acme-1"],
+            [" bill-acme", "key/tenant ACME", "job/mail order-acme-1"],
             Read(static history => history.FindAsync("acme")).Select(static match => $"{match.Work} {match.Id}").Order()
         );
     }
@@ -501,7 +501,7 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.Start(hosts: 1);
 
-        Assert.Equal("there is no queue 'queue/nope'", Fails(static h => h.GetReportAsync("nope")));
+        Assert.Equal("there is no queue 'job/nope'", Fails(static h => h.GetReportAsync("nope")));
         Assert.Equal("the number of periods must be from 1 to 1440", Fails(static h => h.GetReportAsync(periods: 1_441)));
         Assert.Equal("the limit must be from 1 to 1000", Fails(static h => h.ListCausesAsync(limit: -1)));
         Assert.EndsWith("or is older than the history", Fails(static h => h.GetJobAsync("mail", "a")), StringComparison.Ordinal);

@@ -215,7 +215,7 @@ public sealed class JobLimitTests : IDisposable
         _world.RunFor(5);
         Assert.Equal(5, CountRunning());
 
-        int CountRunning() => _world.Claims("queue/mail").Count(static job => job.State == Claim.Types.State.Running);
+        int CountRunning() => _world.Claims("job/mail").Count(static job => job.State == Claim.Types.State.Running);
     }
 
     [Fact]

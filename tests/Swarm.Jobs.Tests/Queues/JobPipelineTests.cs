@@ -46,7 +46,7 @@ public sealed class JobPipelineTests : IDisposable
         byte[][] payloads =
         [
             [0xff],
-            new ClaimCommand { Work = "queue/mail", Pause = new() }.ToByteArray(),
+            new ClaimCommand { Work = "job/mail", Pause = new() }.ToByteArray(),
         ];
         _world.Start(hosts: 1);
 

@@ -13,7 +13,7 @@ namespace Swarm.Jobs.Tests;
 /// <summary>Tests jobs on complete hosts. All times are simulated.</summary>
 public sealed class JobQueueTests : IDisposable
 {
-    private const string Job = "queue/mail";
+    private const string Job = "job/mail";
 
     private readonly ClaimWorld _world = new();
 

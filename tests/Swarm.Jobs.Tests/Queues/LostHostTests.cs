@@ -16,7 +16,7 @@ public sealed class LostHostTests : IDisposable
 
     private SimulatedMachine LastHost => _world.Mails[^1].Host;
 
-    private Claim Stored => _world.Claims("queue/mail")[0];
+    private Claim Stored => _world.Claims("job/mail")[0];
 
     public void Dispose() => _world.Dispose();
 
@@ -192,8 +192,8 @@ public sealed class LostHostTests : IDisposable
         Assert.Equal(
             ["innocent-1 Succeeded", "innocent-2 Succeeded", "neighbour Succeeded", "poison Failed"],
             _world
-                .Claims("queue/mail")
-                .Concat(_world.Claims("queue/parcel"))
+                .Claims("job/mail")
+                .Concat(_world.Claims("job/parcel"))
                 .Select(static c => $"{c.Key} {c.State}")
                 .Order(StringComparer.Ordinal)
         );
@@ -238,7 +238,7 @@ public sealed class LostHostTests : IDisposable
         Assert.Equal(JobState.Failed, _world.Find("poison").State);
         Assert.Equal(
             5,
-            _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } })
+            _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } })
         );
     }
 
@@ -249,7 +249,7 @@ public sealed class LostHostTests : IDisposable
         Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}"));
         int deaths = 0;
 
-        for (_world.RunFor(5); _world.Claims("queue/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
+        for (_world.RunFor(5); _world.Claims("job/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
         {
             Assert.InRange(++deaths, 1, 14);
             _world.Kill(_world.Machines[0]);

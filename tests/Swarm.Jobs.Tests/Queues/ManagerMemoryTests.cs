@@ -31,7 +31,7 @@ public sealed class ManagerMemoryTests : IDisposable
         _world.RunFor(10);
         GC.Collect();
 
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
         Assert.DoesNotContain(states, static state => state.IsAlive);
     }
 

@@ -50,11 +50,11 @@ public sealed class MiddlewareTests : IDisposable
         Start();
 
         Assert.Throws<InvalidDataException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Letter("rejected"))));
-        Assert.Empty(_world.Claims("queue/letter"));
+        Assert.Empty(_world.Claims("job/letter"));
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Letter("broken"), new() { Id = "a" }));
         _world.RunFor(1);
 
-        Assert.Equal("InvalidDataException: in the attempt", Assert.Single(_world.Claims("queue/letter")).Error);
+        Assert.Equal("InvalidDataException: in the attempt", Assert.Single(_world.Claims("job/letter")).Error);
         Assert.Empty(_world.Mails);
     }
 

@@ -33,7 +33,7 @@ public sealed class ScheduleTests : IDisposable
         JobScheduleInfo info = Find("de")!;
         Assert.Equal(("mail", "1 1 * * *", "Europe/Berlin", null), (info.Queue, info.Cron, info.Options.TimeZone, info.Problem));
         Assert.Equal(info.LastTime?.AddDays(1), info.NextTime);
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
     }
 
     // bullmq#3095, #3085
@@ -206,7 +206,7 @@ public sealed class ScheduleTests : IDisposable
         _world.RunFor(30);
 
         Assert.Equal((Count, Count), (_world.Mails.Count, Started.Distinct().Count()));
-        Assert.Equal("", ClaimRecords.FindWork(_world.State, "queue/mail")!.ScheduleProblem);
+        Assert.Equal("", ClaimRecords.FindWork(_world.State, "job/mail")!.ScheduleProblem);
         IReadOnlyList<JobScheduleInfo> page = _world.Call(0, static c => c.Schedules.ListAsync(new() { Prefix = "1", After = "1997" }));
         Assert.Equal(["1998", "1999"], page.Select(static schedule => schedule.Id));
     }

@@ -12,7 +12,7 @@ namespace Swarm.Jobs.Tests;
 /// <summary>Tests jobs with planned times on complete hosts. The simulated time starts at midnight, UTC.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
-    private const string Job = "queue/invoices";
+    private const string Job = "job/invoices";
     private const string EachMinute = "* * * * *";
 
     private readonly ClaimWorld _world = new();

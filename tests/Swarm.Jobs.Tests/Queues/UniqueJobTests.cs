@@ -136,7 +136,7 @@ public sealed class UniqueJobTests : IDisposable
         _world.Start(hosts: 1);
         var command = new ClaimCommand
         {
-            Work = "queue/mail",
+            Work = "job/mail",
             Key = "a",
             Enqueue = new()
             {
@@ -169,7 +169,7 @@ public sealed class UniqueJobTests : IDisposable
         Assert.Equal("1500", Assert.Single(results, static result => result.Outcome == EnqueueOutcome.AlreadyExists).Id);
         Assert.Equal(
             mails.Select(static mail => mail.To).Except(["1500"]),
-            _world.Claims("queue/mail").OrderBy(static job => job.Position).Select(static job => job.Key).Skip(1)
+            _world.Claims("job/mail").OrderBy(static job => job.Position).Select(static job => job.Key).Skip(1)
         );
         Assert.InRange(_world.State.Index - before, 1UL, 30UL);
     }
@@ -202,7 +202,7 @@ public sealed class UniqueJobTests : IDisposable
         _world.RunFor(1);
 
         Assert.Equal(new Mail("Grüße"), result.Read<Mail>());
-        Assert.Empty(_world.Claims("queue/mail"));
+        Assert.Empty(_world.Claims("job/mail"));
         Assert.Throws<InvalidOperationException>(new JobResult().Read<Mail>);
     }
 

@@ -81,8 +81,8 @@ internal sealed partial class SimulatedShop
     {
         // A job that was beside three crashes fails, and so does what waits for it. The rule for orders checks that this has a reason.
         if (
-            ListClaims("queue/step/")
-                .Concat(ListClaims("queue/call.failed/"))
+            ListClaims("job/step/")
+                .Concat(ListClaims("job/call.failed/"))
                 .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.Deaths > 0)
         )
         {
@@ -91,7 +91,7 @@ internal sealed partial class SimulatedShop
 
         if (_promised.Concat(WasClockSet ? [] : _promisedByTheClock).Except(_done).FirstOrDefault() is { } missing)
         {
-            return $"the job {missing} has not run: {ListClaims("queue/").FirstOrDefault(job => job.Key == missing)}";
+            return $"the job {missing} has not run: {ListClaims("job/").FirstOrDefault(job => job.Key == missing)}";
         }
 
         return _syncRequested > _syncedSince ? $"no sync has begun after the request at {_syncRequested:HH:mm:ss.fff}" : null;

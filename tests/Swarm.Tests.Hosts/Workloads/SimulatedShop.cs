@@ -152,7 +152,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         }
 
         foreach (
-            Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
+            Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "job/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
         )
         {
             // A lease can get an order and end between two calls.
@@ -171,7 +171,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public string? FindProblem(StoreView state)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
-        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "queue/order", State: Claim.Types.State.Failed });
+        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
         if (Array.Find(failed, c => _hostsOfJob.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
         {
             return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
@@ -185,7 +185,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
         if (
             Array.Find(claims, static c =>
-                c is { Work: ClaimIds.Locks } or { Work: "queue/order" or "queue/report", State: <= Claim.Types.State.Running }
+                c is { Work: ClaimIds.Locks } or { Work: "job/order" or "job/report", State: <= Claim.Types.State.Running }
             ) is
             { } open
         )
@@ -231,7 +231,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             return $"the history uses {bytes} bytes";
         }
 
-        Claim[] succeeded = Array.FindAll(claims, static c => c is { Work: "queue/call", State: Claim.Types.State.Succeeded });
+        Claim[] succeeded = Array.FindAll(claims, static c => c is { Work: "job/call", State: Claim.Types.State.Succeeded });
         if (
             Array.Find(succeeded, static c => c.Job.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is
             { } unknown
@@ -243,7 +243,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         // Calls stay for an hour. Until then, the history counts each of them exactly once.
         var sums = new PeriodSums(byHour: true, ClaimLimits.MaxHistoryHours, loop.Now.ToUnixTimeMilliseconds());
         long start = sums.KnownSinceMs;
-        (JobPeriod total, long knownSince) = sums.Add(state, ClaimRecords.FindWork(state, "queue/call") ?? new() { Work = "queue/call" });
+        (JobPeriod total, long knownSince) = sums.Add(state, ClaimRecords.FindWork(state, "job/call") ?? new() { Work = "job/call" });
         bool isRight =
             loop.Now - _created < TimeSpan.FromHours(1) ? total.Succeeded == succeeded.Length : total.Succeeded >= succeeded.Length;
         return isRight || WasClockSet || knownSince > start ? null : $"the history counts {total.Succeeded} of {succeeded.Length} calls";

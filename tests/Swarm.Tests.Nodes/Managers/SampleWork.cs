@@ -37,20 +37,20 @@ internal static class SampleWork
             NodeId = node,
             DurationMs = 3_600_000,
         };
-        foreach (string work in (string[])["queue/mail", "key/tenant", "leader/billing", "lock/"])
+        foreach (string work in (string[])["job/mail", "key/tenant", "leader/billing", "lock/"])
         {
             lease.Offers.Add(new WorkOffer { Work = work, Concurrency = 1 });
             ClaimRecords.Write(tx, new WorkStatus { Work = work });
         }
 
         ClaimRecords.Write(tx, lease);
-        ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report" });
+        ClaimRecords.Write(tx, new WorkStatus { Work = "job/report" });
         var report = new JobSchedule
         {
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Work = "queue/report",
+            Work = "job/report",
             Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -71,13 +71,13 @@ internal static class SampleWork
         );
         for (int i = 100; i < 220; i++)
         {
-            Add("queue/mail", $"order-{i}", new Claim { Job = new() { Arguments = data } });
+            Add("job/mail", $"order-{i}", new Claim { Job = new() { Arguments = data } });
         }
 
         foreach (string key in (string[])["refund-1", "refund-2"])
         {
             Add(
-                "queue/mail",
+                "job/mail",
                 key,
                 new Claim
                 {
@@ -119,7 +119,7 @@ internal static class SampleWork
             T response = await call;
             if (response is ListWorkResponse list)
             {
-                list.Work.Single(static w => w.Work == "queue/report").Schedule = new ScheduleStatus
+                list.Work.Single(static w => w.Work == "job/report").Schedule = new ScheduleStatus
                 {
                     Rule = "@daily",
                     Next = DateTimeOffset.UtcNow.AddHours(3).ToTimestamp(),

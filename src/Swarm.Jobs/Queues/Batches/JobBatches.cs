@@ -51,7 +51,7 @@ public class JobBatches
         ArgumentNullException.ThrowIfNull(batch);
         var command = new ClaimCommand
         {
-            Work = ClaimIds.OfWork(WorkKind.Queue, batch.Queue),
+            Work = ClaimIds.OfWork(WorkKind.Job, batch.Queue),
             Key = batch.Id,
             CloseBatch = new(),
         };

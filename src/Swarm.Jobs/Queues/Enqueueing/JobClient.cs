@@ -167,7 +167,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     }
 
     private static string GetClaimId(JobReference? job) =>
-        job is null ? "" : ClaimIds.Of(ClaimIds.OfWork(WorkKind.Queue, job.Queue), job.Id);
+        job is null ? "" : ClaimIds.Of(ClaimIds.OfWork(WorkKind.Job, job.Queue), job.Id);
 
     private static EnqueueOptions GetFinalOptions(EnqueueContext context)
     {

@@ -81,7 +81,7 @@ public sealed class ClusterMetricsTests : IDisposable
         _world.Run(async () =>
         {
             const string Metric = "swarm.cluster.work.claims";
-            const string Job = "queue/mail";
+            const string Job = "job/mail";
             SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
             await node.Manager!.Writer.SubmitAsync(
                 "test",

@@ -82,7 +82,7 @@ internal sealed partial class SimulatedHosts
         Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
 
         Claim? Find() =>
-            FindLeader() is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"queue/report/{id}") : null;
+            FindLeader() is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"job/report/{id}") : null;
     }
 
     private void Poison(string work, TimeSpan workTime, Func<SimulatedHost?> findHolder)

@@ -63,7 +63,7 @@ internal sealed partial class SimulatedHosts
     private void RequireFinished(string id, TimeSpan limit)
     {
         Require(FindLeader() is not null, $"there is no leader {limit} after the fault");
-        Claim? job = ClaimRecords.FindClaim(FindLeader()!.Node.Manager!.Writer.Committed, $"queue/report/{id}");
+        Claim? job = ClaimRecords.FindClaim(FindLeader()!.Node.Manager!.Writer.Committed, $"job/report/{id}");
 
         // Without volumes, the jobs of a lost manager wait for its replacement, whether it is dead or only sick.
         bool isHeldBack = !HasVolumes && job is { State: Claim.Types.State.Waiting, Crashes.LostLeaseIds.Count: > 0 };

@@ -289,7 +289,7 @@ public sealed class TwoClustersTests
         public void AssertKeptJobs() =>
             Assert.All([Older, Younger], numbers =>
                 Assert.NotNull(
-                    ClaimRecords.FindClaim(FindLeader(numbers)!.Node.Manager!.Writer.Committed, ClaimIds.Of("queue/note", "kept"))
+                    ClaimRecords.FindClaim(FindLeader(numbers)!.Node.Manager!.Writer.Committed, ClaimIds.Of("job/note", "kept"))
                 )
             );
 

@@ -71,7 +71,7 @@ public sealed class LeaseRenewalTests
         string rejection = "";
         for (int lease = 0; lease < 3; lease++)
         {
-            string[] work = [.. Enumerable.Range(0, ClaimLimits.MaxOffers).Select(i => $"queue/a{lease}-{i}")];
+            string[] work = [.. Enumerable.Range(0, ClaimLimits.MaxOffers).Select(i => $"job/a{lease}-{i}")];
             rejection = Send(Leader, Create($"x{lease}", work)).Rejection;
         }
 
@@ -81,8 +81,8 @@ public sealed class LeaseRenewalTests
     }
 
     [Theory]
-    [InlineData("", "queue/a", "incompatible with the leader")]
-    [InlineData("a/b", "queue/a", "the id of a lease")]
+    [InlineData("", "job/a", "incompatible with the leader")]
+    [InlineData("a/b", "job/a", "the id of a lease")]
     [InlineData("x", "a", "the name of the work")]
     public void InvalidRequest_SaysWhatIsWrong(string id, string work, string words)
     {

@@ -105,7 +105,7 @@ function findOnLeader() {
   if (text !== view.sent) return { results: [], isWaiting: true };
   const { data, error } = details(withQuery('matches', { text, search: view.searches }), '');
   const describe = ({ work, id }) => !work ? { address: to('schedules', id), kind: 'schedule' }
-    : work.startsWith('queue/') ? { address: to('job', work, id), kind: `job of ${nameOf(work)}` } : { address: to('work', work, id), kind: `key of ${nameOf(work)}` };
+    : work.startsWith('job/') ? { address: to('job', work, id), kind: `job of ${nameOf(work)}` } : { address: to('work', work, id), kind: `key of ${nameOf(work)}` };
   return { results: data?.map((match) => ({ name: match.id, ...describe(match) })) ?? [], error, isWaiting: !data && !error };
 }
 
