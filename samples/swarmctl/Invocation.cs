@@ -48,10 +48,13 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
     /// <param name="run">The action.</param>
     /// <returns>Completes after the last value.</returns>
     /// <exception cref="SwarmException">The last error. The earlier errors were printed.</exception>
-    public async Task ForEachAsync(Argument<string[]> argument, Func<string, Task> run)
+    public Task ForEachAsync(Argument<string[]> argument, Func<string, Task> run) => ForEachAsync(Get(argument), run);
+
+    /// <summary>Runs an action for each value, continuing after errors.</summary>
+    public async Task ForEachAsync(string[] values, Func<string, Task> run)
     {
         SwarmException? last = null;
-        foreach (string value in Get(argument))
+        foreach (string value in values)
         {
             try
             {

@@ -92,6 +92,9 @@ public partial class SwarmClient : IAsyncDisposable
     /// </summary>
     public virtual CallInvoker Invoker { get; }
 
+    /// <summary>Gets the clock that this client uses for retries and polling.</summary>
+    public virtual TimeProvider Time => _time ?? TimeProvider.System;
+
     /// <summary>Gets the operations for nodes.</summary>
     public virtual NodeOperations Nodes { get; }
 

@@ -163,7 +163,7 @@ internal sealed class DashboardServer
 
     public async Task GetJobsAsync<T>(HttpContext http, Func<JobReader, Task<T>> read, JsonTypeInfo<T> type)
     {
-        var reader = new JobReader(http, _client.JobHistory, await _access.GetPrivacyAsync(http), _options.TraceUrl);
+        var reader = new JobReader(http, _client, await _access.GetPrivacyAsync(http), _options.TraceUrl);
         await ApiResponse.WriteAsync(http, await read(reader), type);
     }
 

@@ -115,7 +115,7 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/sandboxes", Handle(static (s, http) => s.GetSandboxesAsync(http)));
         api.MapGet("/features", Handle(static (s, http) => s.GetFeaturesAsync(http)));
         api.MapGet("/token", Handle(static (s, http) => s.GetPageTokenAsync(http)));
-        MapJobs("/report", static jobs => jobs.ReadReportAsync(), DashboardJson.Default.QueueReport);
+        MapJobs("/report", static jobs => jobs.ReadReportAsync(), DashboardJson.Default.KindReport);
         MapJobs("/causes", static jobs => jobs.ListCausesAsync(), DashboardJson.Default.ListPageCauseRow);
         MapJobs("/jobs", static jobs => jobs.ListJobsAsync(), DashboardJson.Default.ListPageClaimRow);
         MapJobs("/job", static jobs => jobs.ReadJobAsync(), DashboardJson.Default.JobPage);

@@ -1,74 +1,77 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore;
 
-/// <summary>Enqueues jobs together with the changes of a <see cref="DbContext"/>. Dependency injection provides it. Thread-safe.</summary>
-public class JobOutbox
+/// <summary>Enqueues jobs atomically with a <see cref="DbContext"/>'s changes. Get it from dependency injection. Thread-safe.</summary>
+public abstract class JobOutbox
 {
-    private readonly IServiceProvider _services;
-
-    internal JobOutbox(IServiceProvider services) => _services = services;
-
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-    protected JobOutbox()
-        : this(null!) { }
-
     /// <summary>
-    /// Gets a client whose jobs become rows of a context. The next <c>SaveChanges</c> stores them, and they run after its commit. Without a
-    /// commit, they never run. The client is not thread-safe, like the context.
+    /// Gets a client that adds jobs to a context's outbox. The next <c>SaveChanges</c> stores them, and they run only if its transaction
+    /// commits. Like the context, the client is not thread-safe.
     /// </summary>
-    /// <returns>The client. It does not ask the cluster, so its outcome is always <see cref="EnqueueOutcome.Added"/>. It rejects jobs of a batch.</returns>
-    /// <exception cref="InvalidOperationException">The application or the model has no outbox for this context.</exception>
-    public virtual IJobClient For(DbContext context)
+    /// <returns>
+    /// A client that always reports <see cref="EnqueueOutcome.Added"/>. It throws <see cref="InvalidOperationException"/> if the job
+    /// belongs to a batch, no relay reads the context's database, a value converter would alter the job, or it is called inside a retrying
+    /// execution strategy without a transaction.
+    /// </returns>
+    /// <exception cref="InvalidOperationException">The context has no relay, no outbox table, or no relational provider.</exception>
+    public abstract IJobClient For(DbContext context);
+}
+
+internal sealed class DefaultJobOutbox(IServiceProvider services) : JobOutbox
+{
+    private static readonly ConditionalWeakTable<DbContext, PendingOutboxRows> Pending = new();
+
+    public override IJobClient For(DbContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
         string name = context.GetType().Name;
-        if (!_services.GetServices<OutboxState>().Any(outbox => outbox.Context.IsInstanceOfType(context)))
+        OutboxDatabases[] all = [.. services.GetServices<OutboxDatabases>()];
+        OutboxDatabases databases = Array.Find(all, outbox => outbox.Context == context.GetType())
+            ?? Array.Find(all, outbox => outbox.Context.IsInstanceOfType(context))
+            ?? throw new InvalidOperationException(
+                $"No outbox relay is registered for {name}. Call AddJobOutbox<{name}>() after AddSwarmNode."
+            );
+        if (!context.Database.IsRelational())
         {
             throw new InvalidOperationException(
-                $"Nothing would read the outbox of {name}. Call AddJobOutbox<{name}>() after AddSwarmNode."
+                $"The outbox needs a relational database, but {name} uses {context.Database.ProviderName}. In tests, use SQLite."
             );
         }
 
-        if (context.Model.FindEntityType(typeof(OutboxRow)) is null)
+        IEntityType table = context.Model.FindEntityType(typeof(JobOutboxRow))
+            ?? throw new InvalidOperationException(
+                $"{name} has no outbox table. Call modelBuilder.AddJobOutbox() in OnModelCreating, and add a migration."
+            );
+        PendingOutboxRows pending = Pending.GetValue(context, db => new(db, services.GetRequiredService<ILogger<JobOutbox>>()));
+        return services.GetRequiredService<JobPipeline>().CreateOutboxClient(StoreAsync);
+
+        async Task StoreAsync(OutboxJob job, CancellationToken cancellationToken)
         {
-            throw new InvalidOperationException(
-                $"{name} has no outbox. Call modelBuilder.AddJobOutbox() in OnModelCreating, and add a migration."
-            );
+            RequireRoundTrip(table, nameof(JobOutboxRow.JobKey), job.Key);
+            RequireRoundTrip(table, nameof(JobOutboxRow.Arguments), job.Arguments);
+            RequireRoundTrip(table, nameof(JobOutboxRow.Options), job.Options);
+            await databases.RequireRelayAsync(context, cancellationToken);
+            pending.Add(JobOutboxRow.From(job), services.GetServices<IJobOutboxObserver>());
         }
-
-        IJobOutboxObserver[] observers = [.. _services.GetServices<IJobOutboxObserver>()];
-        return _services
-            .GetRequiredService<JobPipeline>()
-            .CreateOutboxClient(
-                (queue, payload, _) =>
-                {
-                    var row = new OutboxRow { Queue = queue, Command = payload };
-                    context.Add(row);
-                    foreach (IJobOutboxObserver observer in observers)
-                    {
-                        NotifyWhenSaved(context, row, observer);
-                    }
-
-                    return Task.CompletedTask;
-                }
-            );
     }
 
-    private static void NotifyWhenSaved(DbContext context, OutboxRow row, IJobOutboxObserver observer)
+    private static void RequireRoundTrip(IEntityType table, string property, string value)
     {
-        context.SavedChanges += OnSaved;
-
-        void OnSaved(object? sender, SavedChangesEventArgs e)
+        if (
+            table.FindProperty(property)?.GetValueConverter() is { } converter
+            && converter.ConvertFromProvider(converter.ConvertToProvider(value)) as string != value
+        )
         {
-            context.SavedChanges -= OnSaved;
-            if (context.Entry(row).State != EntityState.Detached)
-            {
-                observer.OnSaved(row.Command);
-            }
+            throw new InvalidOperationException(
+                $"The value converter on JobOutboxRow.{property} would alter the job. Remove it from that property in OnModelCreating."
+            );
         }
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata.Builders;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.EntityFrameworkCore;
@@ -11,11 +13,13 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds an outbox, with which jobs are enqueued in the transaction of a database.</summary>
 public static class JobOutboxExtensions
 {
+    private const int UnlimitedLength = -1;
+
     /// <summary>
     /// Adds <see cref="JobOutbox"/>, and leader-only work that moves the committed jobs of a context to the cluster. Also adds a health check,
     /// which is degraded while jobs cannot leave the outbox.
     /// </summary>
-    /// <typeparam name="TContext">The context. Dependency injection must be able to create it in a scope without a request.</typeparam>
+    /// <typeparam name="TContext">The context. It, or its factory, must be resolvable from a scope outside a request.</typeparam>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <exception cref="ArgumentException">An option is out of its range, or this context already has an outbox.</exception>
     public static ISwarmBuilder AddJobOutbox<TContext>(this ISwarmBuilder builder, Action<JobOutboxOptions>? configure = null)
@@ -27,8 +31,17 @@ public static class JobOutboxExtensions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.PollInterval, TimeSpan.FromHours(1));
         string name = $"outbox-{typeof(TContext).FullName}";
         builder.AddLeaderOnly<OutboxRelay<TContext>>(name);
-        var state = new OutboxState(typeof(TContext), options.PollInterval);
-        builder.Services.AddSingleton(state).TryAddTransient(static scope => new JobOutbox(scope));
+        var state = new OutboxState(typeof(TContext));
+        ExecutionContext? startup = ExecutionContext.Capture();
+        builder.Services.AddSingleton(state).TryAddTransient<JobOutbox>(static scope => new DefaultJobOutbox(scope));
+        builder.Services.AddSingleton(services => new OutboxDatabases(
+            typeof(TContext),
+            options,
+            static scope => scope.GetRequiredService<IDbContextFactory<TContext>>().CreateDbContext(),
+            startup,
+            services.GetRequiredService<IServiceScopeFactory>(),
+            services.GetRequiredService<TimeProvider>()
+        ));
         builder.Services.AddHealthChecks().Add(new HealthCheckRegistration(name, state, HealthStatus.Degraded, tags: null));
         return builder;
     }
@@ -40,10 +53,33 @@ public static class JobOutboxExtensions
     public static ModelBuilder AddJobOutbox(this ModelBuilder model, string table = "swarm_job_outbox", string? schema = null)
     {
         ArgumentNullException.ThrowIfNull(model);
-        return model.Entity<OutboxRow>(row =>
+        ArgumentException.ThrowIfNullOrEmpty(table);
+        return model.Entity<JobOutboxRow>(row =>
         {
             row.ToTable(table, schema);
-            row.Property(static r => r.Queue).HasMaxLength(ClaimLimits.MaxNameLength);
+            row.HasKey(static r => r.Id);
+            RemoveConversion(row.Property(static r => r.Id).ValueGeneratedOnAdd());
+            RemoveConversion(MapText(row.Property(static r => r.Kind), ClaimLimits.MaxNameLength));
+            RemoveConversion(MapText(row.Property(static r => r.JobKey), ClaimLimits.MaxKeyLength));
+            RemoveConversion(MapText(row.Property(static r => r.Error), ClaimLimits.MaxErrorLength));
+
+            // These hold application data, so they keep model-wide converters such as encryption.
+            MapText(row.Property(static r => r.Arguments), UnlimitedLength);
+            MapText(row.Property(static r => r.Options), UnlimitedLength);
         });
+    }
+
+    // Overrides the model's string conventions, which could truncate a job or lose its non-ASCII characters.
+    private static PropertyBuilder MapText(PropertyBuilder column, int maxLength) =>
+        column.HasMaxLength(maxLength).IsUnicode().IsFixedLength(false).HasColumnType(null);
+
+    private static void RemoveConversion(PropertyBuilder column)
+    {
+        if (column.Metadata.GetValueConverter() is not null || column.Metadata.GetProviderClrType() is not null)
+        {
+            column.Metadata.SetProviderClrType(null);
+            column.Metadata.SetValueConverter((Type?)null);
+            column.Metadata.SetValueConverter((ValueConverter?)null);
+        }
     }
 }

@@ -1,10 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EntityFrameworkCore;
 
-/// <summary>Options for the outbox of a context. Not thread-safe.</summary>
+/// <summary>Options for a context's outbox. Not thread-safe.</summary>
 public sealed class JobOutboxOptions
 {
-    /// <summary>Gets or sets how often one host of the cluster reads an empty outbox. A job starts at most this time after its commit.</summary>
+    /// <summary>Gets or sets how often the relay polls an empty outbox, and how often it lists the tenants.</summary>
     /// <value>Default: 1 s. From 10 ms to 1 hour.</value>
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromSeconds(1);
+
+    internal Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>>? ListTenants { get; private set; }
+
+    internal Action<IServiceProvider, string>? SelectTenant { get; private set; }
+
+    /// <summary>Relays one outbox per tenant instead of the default one, for applications with a database or schema per tenant.</summary>
+    /// <param name="list">Returns all tenant names. Keep a tenant listed until its outbox is empty.</param>
+    /// <param name="select">Prepares a scope so that the context resolved from it connects to the given tenant's database.</param>
+    /// <remarks>Both callbacks receive a new scope, run outside any request, and can be called concurrently.</remarks>
+    public void UseTenants(Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>> list, Action<IServiceProvider, string> select)
+    {
+        ArgumentNullException.ThrowIfNull(list);
+        ArgumentNullException.ThrowIfNull(select);
+        ListTenants = list;
+        SelectTenant = select;
+    }
 }

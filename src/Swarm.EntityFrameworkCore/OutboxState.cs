@@ -3,20 +3,39 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Swarm.EntityFrameworkCore;
 
-/// <summary>The outbox of one type of context, and what its relay on this host has found. Thread-safe.</summary>
-internal sealed class OutboxState(Type context, TimeSpan pollInterval) : IHealthCheck
+/// <summary>The problems that this host's relay has found in the outboxes of one context type. Thread-safe.</summary>
+internal sealed class OutboxState(Type contextType) : IHealthCheck
 {
-    private volatile string? _problem;
+    private readonly SortedDictionary<string, string> _problems = new(StringComparer.Ordinal);
 
-    public Type Context => context;
+    public Type Context => contextType;
 
-    public TimeSpan PollInterval => pollInterval;
-
-    /// <summary>Gets or sets why jobs do not leave the outbox. Null if all is well, or if another host has the relay.</summary>
+    /// <summary>Gets why jobs are stuck. Null if none are, or if another host runs the relay.</summary>
     public string? Problem
     {
-        get => _problem;
-        set => _problem = value;
+        get
+        {
+            lock (_problems)
+            {
+                string? first = _problems.Values.FirstOrDefault();
+                return _problems.Count > 1 ? $"{first} (and {_problems.Count - 1} more, see the log)" : first;
+            }
+        }
+    }
+
+    /// <summary>Sets or clears the problem of one outbox, and returns whether it changed.</summary>
+    public bool SetProblem(string outbox, string? problem)
+    {
+        lock (_problems)
+        {
+            _problems.Remove(outbox, out string? previous);
+            if (problem is not null)
+            {
+                _problems.Add(outbox, problem);
+            }
+
+            return problem != previous;
+        }
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>

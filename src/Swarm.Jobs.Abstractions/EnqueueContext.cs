@@ -4,14 +4,14 @@ namespace Swarm.Jobs;
 /// <summary>A job on its way to its queue, as <see cref="JobMiddleware"/> sees it. Not thread-safe.</summary>
 public sealed class EnqueueContext
 {
-    /// <summary>Creates a context, for example for a unit test.</summary>
-    /// <param name="queue">The name of its queue.</param>
-    /// <param name="options">The options of the caller.</param>
-    public EnqueueContext(object job, string queue, EnqueueOptions options)
+    /// <summary>Creates a context for a unit test, or to store different arguments of the same type.</summary>
+    public EnqueueContext(object job, string kind, EnqueueOptions options)
     {
+        ArgumentNullException.ThrowIfNull(job);
+        ArgumentNullException.ThrowIfNull(kind);
         ArgumentNullException.ThrowIfNull(options);
         Job = job;
-        Queue = queue;
+        Kind = kind;
         Options = options with { Headers = null };
         Headers = options.Headers?.ToDictionary() ?? [];
     }
@@ -19,8 +19,8 @@ public sealed class EnqueueContext
     /// <summary>Gets the job.</summary>
     public object Job { get; }
 
-    /// <summary>Gets the name of its queue, in lower case.</summary>
-    public string Queue { get; }
+    /// <summary>Gets the job kind, in lowercase.</summary>
+    public string Kind { get; }
 
     /// <summary>Gets the headers. At first, they are those of the caller.</summary>
     public IDictionary<string, string> Headers { get; }

@@ -4,15 +4,19 @@ namespace Swarm.Jobs;
 /// <summary>Options for one job. Immutable.</summary>
 public sealed record EnqueueOptions
 {
-    /// <summary>Gets the id of the job. A queue has at most one job with this id: see <see cref="IfExists"/>.</summary>
-    /// <value>Default: null, which means a new id. A case-sensitive text of 1 to 256 characters.</value>
-    public string? Id { get; init; }
+    /// <summary>Gets the key that deduplicates jobs of the same kind. The job's id is <c>kind:key</c>.</summary>
+    /// <value>Default: null, which generates a key. A case-sensitive string of 1 to 256 characters.</value>
+    public string? UniqueKey { get; init; }
 
-    /// <summary>Gets what happens if the queue has a job with this <see cref="Id"/>.</summary>
-    /// <value>Default: <see cref="ExistingJob.Keep"/>. The other values need an id.</value>
-    public ExistingJob IfExists { get; init; }
+    /// <summary>Gets how long an existing job with the same <see cref="UniqueKey"/> conflicts with this one.</summary>
+    /// <value>Default: <see cref="UniqueUntil.Expired"/>. Other values require a unique key.</value>
+    public UniqueUntil UniqueUntil { get; init; }
 
-    /// <summary>Gets the group. Jobs of one queue with the same group run in order, one at a time.</summary>
+    /// <summary>Gets what happens if an existing job conflicts with this one.</summary>
+    /// <value>Default: <see cref="OnConflict.Keep"/>. Other values require a unique key.</value>
+    public OnConflict OnConflict { get; init; }
+
+    /// <summary>Gets the group. Jobs of one kind with the same group run in order, one at a time.</summary>
     /// <value>Default: null, which means no order. A case-sensitive text of 1 to 256 characters.</value>
     public string? Group { get; init; }
 
@@ -33,15 +37,16 @@ public sealed record EnqueueOptions
     public DateTimeOffset? RunAt { get; init; }
 
     /// <summary>
-    /// Gets the job whose success this one waits for, in any queue. While that job is failed, this one continues to wait. If that job is
-    /// cancelled or deleted, this one is cancelled.
+    /// Gets the id of a job, of any kind, that must succeed first. If that job fails, this one keeps waiting. If it is canceled or
+    /// deleted, this one is canceled. A succeeded job can be followed during its retention or, if it has no unique key, while the history
+    /// has it. After that, the enqueue fails with NotFound.
     /// </summary>
-    /// <value>Default: null. Pass the result of its enqueue, or a reference to a job that the cluster still has.</value>
-    public JobReference? After { get; init; }
+    /// <value>Default: null. Pass an <see cref="EnqueueResult.Id"/>.</value>
+    public string? After { get; init; }
 
     /// <summary>Gets the batch in which the job counts.</summary>
-    /// <value>Default: null. Pass the result of <c>JobBatches.StartAsync</c>, or <see cref="JobAttempt.Batch"/>.</value>
-    public JobReference? Batch { get; init; }
+    /// <value>Default: null. Pass the result of <see cref="IJobBatches.StartAsync"/>, or <see cref="JobAttempt.Batch"/>.</value>
+    public JobBatch? Batch { get; init; }
 
     /// <summary>Gets values that <see cref="JobAttempt.Headers"/> has in each attempt. <see cref="JobMiddleware"/> can add more.</summary>
     /// <value>Default: null. All names and values together have at most 4 KiB. Names are case-sensitive.</value>

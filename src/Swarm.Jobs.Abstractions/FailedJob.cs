@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>A job that has failed for good. The handler of <c>AddJobFailureHandler</c> gets one for each of them. Immutable.</summary>
-/// <typeparam name="TJob">The type of the failed job.</typeparam>
-public sealed class FailedJob<TJob>
+/// <summary>A job that failed permanently, as passed to a handler registered with <c>AddJobFailureHandler</c>. Immutable.</summary>
+public class FailedJob
 {
-    /// <summary>Gets the failed job.</summary>
-    public required TJob Job { get; init; }
-
-    /// <summary>Gets its id.</summary>
+    /// <summary>Gets the failed job's id, as in <see cref="EnqueueResult.Id"/>.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Gets why its last attempt has failed.</summary>
+    /// <summary>Gets why its last attempt failed.</summary>
     public required JobError Error { get; init; }
+}
+
+/// <summary>A job that failed permanently, with its arguments. Immutable.</summary>
+/// <typeparam name="TJob">The type of the failed job.</typeparam>
+public sealed class FailedJob<TJob> : FailedJob
+{
+    /// <summary>Gets the failed job's arguments.</summary>
+    public required TJob Job { get; init; }
 }

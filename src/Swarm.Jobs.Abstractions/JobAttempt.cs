@@ -18,8 +18,14 @@ public class JobAttempt
 
     private JobResult _result = JobResult.Empty;
 
-    /// <summary>Gets the id of the job. It is the same in all attempts, so other systems can use it as an idempotency key.</summary>
+    /// <summary>Gets the job's id, <c>kind:key</c>. It is the same in all attempts, so it can serve as an idempotency key.</summary>
     public string JobId { get; init; } = "";
+
+    /// <summary>Gets the job's <see cref="EnqueueOptions.UniqueKey"/>, or the key that was generated for it.</summary>
+    public string UniqueKey { get; init; } = "";
+
+    /// <summary>Gets the job kind, in lowercase. A job that was enqueued under a former name keeps that name.</summary>
+    public string Kind { get; init; } = "";
 
     /// <summary>Gets the number of failed attempts before this one, plus 1. The stop or loss of a host does not count.</summary>
     public int Number { get; init; } = 1;
@@ -43,9 +49,9 @@ public class JobAttempt
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Gets the batch in which this job counts. Pass it as <see cref="EnqueueOptions.Batch"/> to add more jobs. Null if there is none.</summary>
-    public JobReference? Batch { get; init; }
+    public JobBatch? Batch { get; init; }
 
-    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <c>JobBatches.StartAsync</c>.</summary>
+    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <c>IJobBatches.StartAsync</c>.</summary>
     public JobBatchResult? BatchResult { get; init; }
 
     /// <summary>Gets the last checkpoint that an earlier attempt has saved. Empty if there is none.</summary>
@@ -56,10 +62,13 @@ public class JobAttempt
 
     /// <summary>
     /// Gets whether this attempt still holds its job. It reads the clock, so it is also right just after a pause of the process, before the token is
-    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// canceled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
     /// </summary>
     /// <remarks>Thread-safe. Always true for an object that a unit test has created.</remarks>
     public virtual bool IsHeld => true;
+
+    /// <summary>Gets why the handler's token was canceled. It is already set when the token's callbacks run. Thread-safe.</summary>
+    public virtual JobCancellationReason CancellationReason { get; init; }
 
     /// <summary>Sets the result for callers that wait. It is stored if the handler returns.</summary>
     /// <param name="text">At most 4,096 bytes.</param>
@@ -89,7 +98,7 @@ public class JobAttempt
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <param name="json">Converts the result.</param>
-    /// <exception cref="PermanentJobException">The result is too large.</exception>
+    /// <exception cref="PermanentJobException">The result is too large, or the host finds that it stores enums as numbers.</exception>
     public virtual void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(JsonSerializer.Serialize(value, json));
 
     /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>

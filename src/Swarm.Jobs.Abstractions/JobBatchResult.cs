@@ -10,6 +10,6 @@ public sealed class JobBatchResult
     /// <summary>Gets the number of jobs whose last attempt has failed.</summary>
     public long Failed { get; init; }
 
-    /// <summary>Gets the number of jobs that were cancelled or deleted before their end.</summary>
-    public long Cancelled { get; init; }
+    /// <summary>Gets the number of jobs that were canceled or deleted before their end.</summary>
+    public long Canceled { get; init; }
 }

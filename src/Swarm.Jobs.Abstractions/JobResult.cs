@@ -49,6 +49,7 @@ public class JobResult
     {
         var options = new JsonSerializerOptions
         {
+            Converters = { new JobEnumConverter() },
             IncludeFields = true,
             RespectRequiredConstructorParameters = true,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,

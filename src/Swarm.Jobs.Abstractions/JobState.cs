@@ -16,6 +16,6 @@ public enum JobState
     /// <summary>Its handler has returned.</summary>
     Succeeded,
 
-    /// <summary>It was cancelled before its handler had returned.</summary>
-    Cancelled,
+    /// <summary>It was canceled before its handler had returned.</summary>
+    Canceled,
 }

@@ -13,7 +13,7 @@ public static class ClaimIds
     /// <summary>The id of the work that contains all locks.</summary>
     public const string Locks = "lock/";
 
-    /// <summary>The ending of the id of the queue that handles the failures of another one.</summary>
+    /// <summary>The suffix of the job kind that handles the failures of another one.</summary>
     public const string FailureSuffix = ".failed";
 
     // In the order of WorkKind.
@@ -48,27 +48,27 @@ public static class ClaimIds
     /// <summary>Gets the name of work from its id.</summary>
     public static string GetName(string work) => work[(work.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
-    /// <summary>Describes work for a message, for example "the queue 'mail'".</summary>
+    /// <summary>Describes work for a message, for example "the job kind 'mail'".</summary>
     public static string Describe(string work) =>
         GetKind(work) switch
         {
-            WorkKind.Job => $"the queue '{GetName(work)}'",
+            WorkKind.Job => $"the job kind '{GetName(work)}'",
             WorkKind.Keyed => $"the keyed work '{GetName(work)}'",
             WorkKind.LeaderOnly => $"the leader-only work '{GetName(work)}'",
             _ => "the table of locks",
         };
 
-    /// <summary>Describes a claim for a message, for example "the job 'order-7' of the queue 'mail'".</summary>
+    /// <summary>Describes a claim for a message, for example "the job 'mail:order-7'".</summary>
     public static string Describe(Claim claim) =>
         GetKind(claim.Work) switch
         {
-            WorkKind.Job => $"the job '{claim.Key}' of {Describe(claim.Work)}",
+            WorkKind.Job => $"the job '{GetName(claim.Work)}:{claim.Key}'",
             WorkKind.Keyed => $"the key '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Lock => $"the lock '{claim.Lock?.Name}'",
             _ => Describe(claim.Work),
         };
 
-    /// <summary>Gets whether work can have a name. The names of queues and keyed work have no slash, so the id of each claim is unique.</summary>
+    /// <summary>Gets whether work can have a name. The names of job kinds and keyed work have no slash, so the id of each claim is unique.</summary>
     public static bool IsValidName(WorkKind kind, string name) =>
         kind switch
         {

@@ -21,6 +21,9 @@ public static class ClaimLimits
     /// <summary>The characters in the id of a schedule. The ids of its jobs also contain a time.</summary>
     public const int MaxScheduleIdLength = 200;
 
+    /// <summary>The total size in bytes of the schedules that one host declares, including their jobs.</summary>
+    public const int MaxDeclaredScheduleBytes = 128 * 1024;
+
     /// <summary>The missed times that a schedule can run later.</summary>
     public const int MaxMissedTimes = 1_000;
 

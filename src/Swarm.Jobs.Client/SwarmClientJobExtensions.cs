@@ -8,10 +8,13 @@ public static class SwarmClientJobExtensions
 {
     extension(SwarmClient client)
     {
-        /// <summary>Gets the operations that list and control queues, keyed work, leader-only work and locks.</summary>
+        /// <summary>Gets the operations that list all work, and control keyed work, leader-only work and locks.</summary>
         public WorkOperations Work => new(client);
 
-        /// <summary>Gets the operations that query job history and queue statistics.</summary>
-        public JobHistoryOperations JobHistory => new(client);
+        /// <summary>Gets a manager that finds, awaits and changes jobs. Reuse it to batch and order concurrent calls.</summary>
+        public IJobManager Jobs => JobConnection.Create(client).CreateManager();
+
+        /// <summary>Gets the operations on existing schedules. To create one, inject <see cref="IJobSchedules"/> instead.</summary>
+        public IJobSchedules Schedules => new JobScheduleClient(JobConnection.Create(client));
     }
 }

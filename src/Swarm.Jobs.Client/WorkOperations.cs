@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Rpc;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Shows and controls the queues, keyed work, leader-only work and locks of applications. Thread-safe.</summary>
+/// <summary>Lists all work, and controls keys, leader-only work and locks. For jobs, see <see cref="IJobManager"/>.
+/// Thread-safe.</summary>
 /// <remarks>
 /// A claim is one job, key or caller of a lock. Leader-only work has one claim. Methods with the parameter <c>work</c> also have the
 /// errors of <see cref="ResolveAsync"/>. They throw InvalidArgument if this kind of work does not have the action.
@@ -27,7 +26,7 @@ public class WorkOperations
 
     /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The queues, and then the other work, each in the order of the ids.</returns>
+    /// <returns>The job kinds, and then the other work, each in the order of the ids.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
     {
@@ -54,6 +53,8 @@ public class WorkOperations
                     Running = status.Running,
                     Failed = status.Failed,
                     IsPaused = status.IsPaused,
+                    Queue = status.Queue,
+                    IsQueuePaused = status.IsQueuePaused,
                     Schedule = status.Schedule,
                     Schedules = status.Schedules,
                     Problem = ForeignText.Clean(
@@ -122,7 +123,7 @@ public class WorkOperations
 
     /// <summary>Gets one claim. For a lock, this is the claim of its holder.</summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the id of the job, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="key">The key, the job's unique key, or the name of the lock. Default: empty, for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The claim, with its data.</returns>
     /// <exception cref="SwarmException">
@@ -137,155 +138,27 @@ public class WorkOperations
             : await ReadClaimAsync(found, key, cancellationToken);
     }
 
-    /// <summary>Requests one more run of a queue with a schedule. It starts after the earlier runs have ended.</summary>
+    /// <summary>Restarts a key or leader-only work now, skipping its backoff or quarantine. Has no effect while it is running.</summary>
     /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The key. Empty for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The id of the job, when it is stored. The job stays for one hour after its success.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the work has no schedule. ResourceExhausted: the queue is full.</exception>
-    public virtual async Task<string> RunAsync(string work, CancellationToken cancellationToken = default)
-    {
-        WorkSummary found = await ResolveAsync(work, cancellationToken);
-        if (found.Schedule is null)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"{ClaimIds.Describe(found.Id)} has no schedule. Select a queue for which 'swarmctl work ls' shows one"
-            );
-        }
+    /// <exception cref="SwarmException">NotFound: the key does not exist. InvalidArgument: the work is a job kind.</exception>
+    public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default) =>
+        await ExecuteAsync((await TargetKeyAsync(work, key, cancellationToken)).WithRetry(new()), cancellationToken);
 
-        return await TriggerScheduleAsync(found.Name, cancellationToken);
-    }
-
-    /// <summary>Adds one more job of a schedule, also while it is paused.</summary>
-    /// <param name="id">The id of the schedule. It is case-sensitive.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The id of the job, when it is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the schedule does not exist. ResourceExhausted: its queue is full.</exception>
-    public virtual async Task<string> TriggerScheduleAsync(string id, CancellationToken cancellationToken = default)
-    {
-        var command = new ClaimCommand
-        {
-            ScheduleId = id,
-            Key = SystemIdGenerator.Instance.NewId(),
-            TriggerSchedule = new(),
-        };
-        await ExecuteAsync(command, cancellationToken);
-        return command.Key;
-    }
-
-    /// <summary>Pauses a schedule: its planned times are skipped.</summary>
-    /// <param name="id">The id of the schedule. It is case-sensitive.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
-    public virtual Task PauseScheduleAsync(string id, CancellationToken cancellationToken = default) =>
-        ExecuteAsync(new ClaimCommand { ScheduleId = id, PauseSchedule = new() }, cancellationToken);
-
-    /// <summary>Ends the pause of a schedule.</summary>
-    /// <param name="id">The id of the schedule. It is case-sensitive.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
-    public virtual Task ResumeScheduleAsync(string id, CancellationToken cancellationToken = default) =>
-        ExecuteAsync(new ClaimCommand { ScheduleId = id, ResumeSchedule = new() }, cancellationToken);
-
-    /// <summary>Starts a failed or cancelled job again, or ends the delay of a job or key. A running one does not change.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, or the id of the job.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the key does not exist. FailedPrecondition: the job has succeeded.</exception>
-    public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default)
-    {
-        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        await ExecuteAsync(Target(claim).WithRetry(new()), cancellationToken);
-    }
-
-    /// <summary>Starts all failed jobs of a queue again, in their original order.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of these jobs.</returns>
-    /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
-    public virtual Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeFailedAsync(new ClaimCommand { Retry = new() }, work, cancellationToken);
-
-    /// <summary>Deletes all failed jobs of a queue. One that is retried meanwhile stays.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of jobs that were failed at the time of the call.</returns>
-    /// <exception cref="SwarmException">A call failed. Some jobs can already be deleted.</exception>
-    public virtual Task<int> DeleteFailedAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeFailedAsync(new ClaimCommand { DeleteIfFailed = new() }, work, cancellationToken);
-
-    /// <summary>Starts failed jobs again, or ends the delays of their retries. It skips the jobs that have succeeded or are gone.</summary>
-    /// <param name="work">The id or the name of the queue.</param>
-    /// <param name="ids">The ids of the jobs, in the order in which they start.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of jobs that it has not skipped.</returns>
-    /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
-    public virtual async Task<int> RetryJobsAsync(string work, IEnumerable<string> ids, CancellationToken cancellationToken = default) =>
-        await ChangeJobsAsync(
-            new ClaimCommand { Retry = new() },
-            await ResolveQueueAsync(work, cancellationToken),
-            [.. ids],
-            cancellationToken
-        );
-
-    /// <summary>Deletes some failed jobs. One that is not failed stays.</summary>
-    /// <param name="work">The id or the name of the queue.</param>
-    /// <param name="ids">The ids of the jobs.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of ids.</returns>
-    /// <exception cref="SwarmException">A call failed. Some jobs can already be deleted.</exception>
-    public virtual async Task<int> DeleteFailedJobsAsync(
-        string work,
-        IEnumerable<string> ids,
-        CancellationToken cancellationToken = default
-    ) =>
-        await ChangeJobsAsync(
-            new ClaimCommand { DeleteIfFailed = new() },
-            await ResolveQueueAsync(work, cancellationToken),
-            [.. ids],
-            cancellationToken
-        );
-
-    /// <summary>Cancels a job, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, or the id of the job.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
+    /// <summary>Removes a key and its checkpoint. Its owner is asked to stop first.</summary>
     /// <exception cref="SwarmException">
-    /// NotFound: the key does not exist. FailedPrecondition: the job has failed or succeeded, or the work has fixed keys.
+    /// NotFound: the key does not exist. FailedPrecondition: the work has fixed keys. InvalidArgument: the work is a job kind.
     /// </exception>
-    public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
-    {
-        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        if (claim is { State: State.Failed or State.Succeeded, Job: not null })
-        {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has already ended. You can delete it");
-        }
-
-        await ExecuteAsync(Target(claim).WithCancel(new()), cancellationToken);
-    }
-
-    /// <summary>Deletes a job that does not run.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The id of the job.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the job does not exist. FailedPrecondition: it is running.</exception>
-    public virtual async Task DeleteAsync(string work, string key, CancellationToken cancellationToken = default)
-    {
-        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        await ExecuteAsync(Target(claim).WithDelete(new()), cancellationToken);
-    }
+    public virtual async Task RemoveKeyAsync(string work, string key, CancellationToken cancellationToken = default) =>
+        await ExecuteAsync((await TargetKeyAsync(work, key, cancellationToken)).WithCancel(new()), cancellationToken);
 
     /// <summary>
     /// Takes a claim from its holder, without a confirmation. A job fails, and other work gets its next holder. The code of the old holder
     /// can still run, with a lower fencing token.
     /// </summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the id of the job, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="key">The key, the job's unique key, or the name of the lock. Default: empty, for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">
@@ -308,22 +181,6 @@ public class WorkOperations
         return ExecuteAsync(Target(claim).WithFencingToken(claim.FencingToken).WithRevoke(new()), cancellationToken);
     }
 
-    /// <summary>Pauses a queue: no job starts. Running jobs continue.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">The call failed.</exception>
-    public virtual Task PauseAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeWorkAsync(new ClaimCommand { Pause = new() }, work, cancellationToken);
-
-    /// <summary>Ends the pause of a queue.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">The call failed.</exception>
-    public virtual Task ResumeAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeWorkAsync(new ClaimCommand { Resume = new() }, work, cancellationToken);
-
     /// <summary>Removes work that no host has. This deletes all its jobs, keys and checkpoints.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -334,59 +191,15 @@ public class WorkOperations
 
     private static ClaimCommand Target(Claim claim) => new() { Work = claim.Work, Key = claim.Key };
 
-    private static void RequireSuccess(ClaimResult result)
-    {
-        if (result.Code != 0)
-        {
-            throw new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), ForeignText.Clean(result.Error));
-        }
-    }
-
     private static SwarmException NotFound(WorkSummary work, string problem) =>
         new(SwarmErrorCode.NotFound, $"{problem}. Check it with 'swarmctl work ps {work.Id}'");
 
-    private async Task<WorkSummary> ResolveQueueAsync(string work, CancellationToken cancellationToken)
+    private async Task<ClaimCommand> TargetKeyAsync(string work, string key, CancellationToken cancellationToken)
     {
         WorkSummary found = await ResolveAsync(work, cancellationToken);
         return found.Kind == WorkKind.Job
-            ? found
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a queue");
-    }
-
-    private async Task<int> ChangeFailedAsync(ClaimCommand action, string work, CancellationToken cancellationToken)
-    {
-        WorkSummary queue = await ResolveQueueAsync(work, cancellationToken);
-        List<Claim> failed = await ReadClaimsAsync(queue, State.Failed, limit: 0, after: "", cancellationToken);
-        return await ChangeJobsAsync(
-            action,
-            queue,
-            [.. failed.OrderBy(static c => c.Position).Select(static c => c.Key)],
-            cancellationToken
-        );
-    }
-
-    private async Task<int> ChangeJobsAsync(ClaimCommand action, WorkSummary queue, List<string> ids, CancellationToken cancellationToken)
-    {
-        int done = 0;
-        int changed = 0;
-        while (done < ids.Count)
-        {
-            // The leader executes only the commands that fit into one transaction.
-            IEnumerable<ClaimCommand> batch = ids.Skip(done).Take(ClaimLimits.MaxBatch).Select(action.WithWork(queue.Id).WithKey);
-            ClaimResults response = await WriteAsync(new ClaimCommands { Commands = { batch } }, cancellationToken);
-            done += response.Results.Count;
-            foreach (ClaimResult result in response.Results)
-            {
-                // Another caller can have deleted or retried a job since the list was read.
-                if ((StatusCode)result.Code is not (StatusCode.NotFound or StatusCode.FailedPrecondition))
-                {
-                    RequireSuccess(result);
-                    changed++;
-                }
-            }
-        }
-
-        return changed;
+            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{found.Name}' is a job kind. Use IJobManager to change its jobs")
+            : Target(await ReadClaimAsync(found, key, cancellationToken));
     }
 
     private async Task<List<Claim>> ReadClaimsAsync(
@@ -408,19 +221,7 @@ public class WorkOperations
             request.States.Add(selected);
         }
 
-        return await _client.RetryAsync(token => ReceiveClaimsAsync(request, token), cancellationToken);
-    }
-
-    private async Task<List<Claim>> ReceiveClaimsAsync(ListClaimsRequest request, CancellationToken cancellationToken)
-    {
-        var claims = new List<Claim>();
-        using AsyncServerStreamingCall<ListClaimsResponse> call = ClaimsApi.List(request, cancellationToken: cancellationToken);
-        while (await JobCalls.AwaitAsync(call.ResponseStream.MoveNext(cancellationToken), cancellationToken))
-        {
-            claims.AddRange(call.ResponseStream.Current.Claims);
-        }
-
-        return claims;
+        return [.. await JobConnection.Create(_client).ListAsync(request, cancellationToken)];
     }
 
     private async Task<Claim> GetHeldLockAsync(WorkSummary locks, string name, CancellationToken cancellationToken)
@@ -457,16 +258,6 @@ public class WorkOperations
         await ExecuteAsync(action.WithWork(found.Id), cancellationToken);
     }
 
-    private async Task<ClaimResult> ExecuteAsync(ClaimCommand command, CancellationToken cancellationToken)
-    {
-        ClaimResults response = await WriteAsync(new ClaimCommands { Commands = { command } }, cancellationToken);
-        RequireSuccess(response.Results[0]);
-        return response.Results[0];
-    }
-
-    private Task<ClaimResults> WriteAsync(ClaimCommands request, CancellationToken cancellationToken) =>
-        JobCalls.CallAsync(
-            ClaimsApi.WriteAsync(request, SwarmClient.AllowRetries(new(cancellationToken: cancellationToken))),
-            cancellationToken
-        );
+    private Task<ClaimResult> ExecuteAsync(ClaimCommand command, CancellationToken cancellationToken) =>
+        JobConnection.Create(_client).SendAsync(command, cancellationToken);
 }

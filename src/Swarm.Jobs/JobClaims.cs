@@ -33,11 +33,17 @@ internal static class JobClaims
         job.KeepMs = spec.KeepMs;
         job.TraceParent = spec.TraceParent;
         job.AddId = spec.AddId;
+        job.IsKeyGenerated = spec.IsKeyGenerated;
     }
 
     /// <summary>Gets whether no group, batch, schedule or other job waits for the end of a job.</summary>
     public static bool IsIndependent(this Claim claim) =>
         claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
+
+    /// <summary>Gets the name of the queue in which a host runs a job kind.</summary>
+    public static string GetQueueName(this WorkOffer offer) => offer.Queue.Length > 0 ? offer.Queue : ClaimIds.GetName(offer.Work);
+
+    public static bool IsKindOrQueuePaused(this WorkStatus kind) => kind.IsPaused || kind.IsQueuePaused;
 
     /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
     public static int CountLostHosts(this Claim claim) =>

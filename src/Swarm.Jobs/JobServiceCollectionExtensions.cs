@@ -35,13 +35,13 @@ public static class JobServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(leases);
-        builder.Services.Configure<LeaseOptions>(options => options.Read(leases));
+        builder.Services.Configure<LeaseOptions>(options => options.Bind(leases));
         return builder.AddJobs();
     }
 
     /// <summary>
     /// Lets an application enqueue jobs without joining the cluster or having a state directory. Add its queues to the returned builder
-    /// with <c>AddJobSender</c>. It can also look up jobs, but cannot wait for them or list them.
+    /// with <c>AddJobSender</c>. It also gets an <see cref="IJobManager"/>, limited by the client file's permissions.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="file">A client file, for example from <c>swarmctl client create NAME --enqueue-only</c>.</param>
@@ -64,6 +64,8 @@ public static class JobServiceCollectionExtensions
                 )
                 : new RemoteJobSink(SwarmClient.Connect(file))
         );
+        services.TryAddTransient<IJobSchedules>(static s => new JobSchedules(s));
+        services.TryAddSingleton(static s => new SinkJobConnection(s.GetRequiredService<JobSink>()).CreateManager());
         return new ClientBuilder(services);
     }
 

@@ -46,6 +46,7 @@ public sealed class JobsFeature : ManagerFeature
             ClaimRecords.ScheduleKind,
             ClaimRecords.BatchKind,
             ClaimRecords.RateUseKind,
+            ClaimRecords.QueuePauseKind,
         ];
 
     /// <inheritdoc/>

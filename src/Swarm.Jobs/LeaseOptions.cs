@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
+using Swarm.Hosting;
 using static Swarm.Hosting.ConfigurationReader;
 
 namespace Swarm.Jobs;
@@ -39,7 +40,7 @@ public sealed class LeaseOptions
     /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
     public long MinFencingToken { get; set; }
 
-    internal void Read(IConfiguration section) => Bind(section, this, Setters);
+    internal void Bind(IConfiguration section) => ConfigurationReader.Bind(section, this, Setters);
 
     internal sealed class Validator : IValidateOptions<LeaseOptions>
     {

@@ -138,7 +138,7 @@ public static class SwarmNodeServiceCollectionExtensions
                     }
                 }
             );
-        return services.AddSwarmNodeCore(options => NodeConfiguration.Read(configuration, options, featureSections));
+        return services.AddSwarmNodeCore(options => NodeConfiguration.Bind(configuration, options, featureSections));
     }
 
     private static SwarmNode CreateNode(IServiceProvider services)

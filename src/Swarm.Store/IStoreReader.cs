@@ -106,4 +106,8 @@ public interface IStoreReader
     /// <summary>Gets the resources of a kind.</summary>
     /// <param name="kind">The name of the extension that defines the kind, in any case.</param>
     IEnumerable<Resource> ResourcesByKind(string kind);
+
+    /// <summary>Gets the resources of a kind whose id starts with a prefix, in the ordinal order of their ids.</summary>
+    IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) =>
+        ResourcesByKind(kind).Where(resource => resource.Id.StartsWith(idPrefix, StringComparison.Ordinal));
 }

@@ -35,7 +35,7 @@ public sealed class DependencyTests
         ["Swarm.Gateway"] = ["Swarm.ServiceDiscovery"],
         ["Swarm.Node"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client"],
         ["Swarm.Jobs.Abstractions"] = [],
-        ["Swarm.Jobs.Client"] = ["Swarm.Client"],
+        ["Swarm.Jobs.Client"] = ["Swarm.Client", "Swarm.Jobs.Abstractions"],
         ["Swarm.Jobs"] = ["Swarm.Node", "Swarm.Jobs.Abstractions", "Swarm.Jobs.Client"],
         ["Swarm.Hosting"] = ["Swarm.Node", "Swarm.Jobs"],
         ["Swarm.EngineApi"] = ["Swarm.Node", "Swarm.Runtime.Docker"],

@@ -33,13 +33,13 @@ public sealed class JobTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(
-            new TestClusterOptions { Workers = 0, ConfigureNode = static node => node.AddJobQueue<Pay, PayHandler>() }
+            new TestClusterOptions { Workers = 0, ConfigureNode = static node => node.AddJob<Pay, PayHandler>() }
         );
         _host = _cluster.Leader.Services;
         await AddAsync("good", fails: false);
         await AddAsync("bad", fails: true);
-        await _host.GetRequiredService<JobSchedules>().SetAsync("nightly", "0 0 29 2 *", new Pay("ann", new("visa-card"), Fails: true));
-        await _cluster.Client.Work.TriggerScheduleAsync("nightly");
+        await _host.GetRequiredService<IJobSchedules>().SetAsync("nightly", "0 0 29 2 *", new Pay("ann", new("visa-card"), Fails: true));
+        await _cluster.Client.Schedules.TriggerAsync("nightly");
         await WaitForFailuresAsync(2);
     }
 
@@ -134,13 +134,45 @@ public sealed class JobTests : IAsyncLifetime
     {
         const string Request = """{"kind":"delete","id":"job/pay","key":"z" """;
         await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
-        await _cluster.Client.Work.PauseAsync("pay");
+        await _cluster.Client.Jobs.PauseKindAsync("pay");
         await AddAsync("z", fails: false);
         string version = (await app.PostAsync("api/actions/preview", Request + "}")).GetText("version");
-        await _cluster.Client.Work.DeleteAsync("pay", "z");
+        await _cluster.Client.Jobs.DeleteAsync("pay:z");
         await AddAsync("z", fails: false);
 
         Assert.Equal(409, (await app.PostAsync("api/actions", $$"""{{Request}},"version":"{{version}}"}""")).Status);
+    }
+
+    [Fact]
+    public async Task Queue_IsPaused_AndAJobIsRetriedAndFoundByItsId()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+
+        await RunAsync("""{"kind":"pauseQueue","id":"default" """);
+        Assert.Equal("Retried the job 'pay:bad'.", await RunAsync("""{"kind":"retry","id":"pay:bad" """));
+        Assert.StartsWith("Nothing changed", await RunAsync("""{"kind":"retry","id":"pay:bad" """), StringComparison.Ordinal);
+
+        Assert.Contains("\"queue\":\"default\",\"isQueuePaused\":true", (await app.GetAsync("api/work")).Body, StringComparison.Ordinal);
+        Assert.Equal("""[{"work":"job/pay","id":"bad"}]""", (await app.GetAsync("api/matches?text=pay:bad")).Body);
+
+        async Task<string> RunAsync(string request)
+        {
+            string version = (await app.PostAsync("api/actions/preview", request + "}")).GetText("version");
+            return (await app.PostAsync("api/actions", $$"""{{request}},"version":"{{version}}"}""")).GetText("message");
+        }
+    }
+
+    [Fact]
+    public async Task Schedule_WithoutANextOccurrence_NeverFires()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client);
+
+        await _host.GetRequiredService<IJobSchedules>().SetAsync("off", "0 0 31 2 *", new Pay("ann", new(""), Fails: false));
+
+        await Eventually.TrueAsync("the schedule is planned", async () =>
+            (await app.GetAsync("api/schedule?id=off")).Body.Contains("neverFires", StringComparison.Ordinal)
+        );
+        Assert.DoesNotContain("neverFires", (await app.GetAsync("api/schedule?id=nightly")).Body, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -174,7 +206,7 @@ public sealed class JobTests : IAsyncLifetime
         ApiResult result = await app.SendAsync(
             HttpMethod.Post,
             "api/actions/preview",
-            """{"kind":"pauseQueue","id":"job/pay"}""",
+            """{"kind":"pauseKind","id":"job/pay"}""",
             site is null ? headers : [.. headers, ("Sec-Fetch-Site", site)]
         );
 
@@ -193,7 +225,7 @@ public sealed class JobTests : IAsyncLifetime
         (await app.GetAsync($"api/job?work=job/pay&key={id}", user)).Json.Deserialize(DashboardJson.Default.JobPage)!;
 
     private Task<EnqueueResult> AddAsync(string id, bool fails) =>
-        _host.GetRequiredService<IJobClient>().EnqueueAsync(new Pay("ann", new("visa-card"), fails), new() { Id = id });
+        _host.GetRequiredService<IJobClient>().EnqueueAsync(new Pay("ann", new("visa-card"), fails), new() { UniqueKey = id });
 
     private Task WaitForFailuresAsync(int count) =>
         Eventually.TrueAsync($"{count} jobs have failed", async () =>

@@ -33,7 +33,7 @@ public sealed class WorkTests : IAsyncLifetime
         IReadOnlyList<WorkRow> all = (await _app.GetAsync("api/work", "bob")).Json.Deserialize(DashboardJson.Default.IReadOnlyListWorkRow)!;
 
         Assert.Equal(
-            ["queue mail 1 119 1 2", "queue report 0 0 0 0", "keyed tenant 1 0 1 0", "leaderOnly billing 1 0 1 0", "lock locks 1 0 1 0"],
+            ["job mail 1 119 1 2", "job report 0 0 0 0", "keyed tenant 1 0 1 0", "leaderOnly billing 1 0 1 0", "lock locks 1 0 1 0"],
             all.Select(static w => $"{w.Kind} {w.Name} {w.Hosts} {w.Waiting} {w.Running} {w.Failed}")
         );
         Assert.Equal(1, all[1].Schedules);
@@ -106,13 +106,13 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Pause_WhileTheNumbersChange_LastsUntilResume()
     {
-        string pause = await PreviewAsync("pauseQueue", "job/mail");
-        await _cluster.Client.Work.RetryFailedAsync("mail", TestContext.Current.CancellationToken);
+        string pause = await PreviewAsync("pauseKind", "job/mail");
+        await _cluster.Client.Jobs.RetryFailedAsync("mail", TestContext.Current.CancellationToken);
 
         await _app.PostAsync("api/actions", pause);
         Assert.True((await ReadAsync("job/mail")).Work.IsPaused);
 
-        await _app.PostAsync("api/actions", await PreviewAsync("resumeQueue", "job/mail"));
+        await _app.PostAsync("api/actions", await PreviewAsync("resumeKind", "job/mail"));
         Assert.False((await ReadAsync("job/mail")).Work.IsPaused);
     }
 
@@ -142,7 +142,8 @@ public sealed class WorkTests : IAsyncLifetime
     [InlineData("triggerSchedule", "mail", "", "does not exist")]
     [InlineData("resumeSchedule", "report", "", "is not paused")]
     [InlineData("retryJobs", "job/mail", "", "select jobs, or a cause")]
-    [InlineData("pauseQueue", "key/tenant", "", "Select a queue")]
+    [InlineData("pauseKind", "key/tenant", "", "Select a job kind")]
+    [InlineData("pauseQueue", "other", "", "does not exist")]
     [InlineData("delete", "job/mail", "order-100", "Its state is 'running'")]
     [InlineData("retry", "job/mail", "other", "has no job 'other'")]
     public async Task Preview_ImpossibleAction_SaysWhy(string kind, string work, string key, string error)

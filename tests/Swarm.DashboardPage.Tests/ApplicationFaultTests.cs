@@ -25,7 +25,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
             new FaultyShop.SendMail(-1, $"</pre>{Markup}\u001b[2J\u202e\0{new string('x', 50_000)}"),
             new()
             {
-                Id = Markup,
+                UniqueKey = Markup,
                 Partition = Markup,
                 Headers = new Dictionary<string, string> { [Markup] = Markup },
             }
@@ -116,7 +116,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
         await tab.ClickAsync(Confirm, "Retry");
 
         await Eventually.TrueAsync("the job has run again", async () =>
-            (await _shop.Cluster.Client.JobHistory.GetJobAsync("sendmail", "mail-317")).Runs.Count == 2
+            await _shop.Cluster.Client.Jobs.GetAttemptsAsync("sendmail:mail-317") is { Count: 2 }
         );
         Assert.Equal("/shop/swarm/ false", await tab.RunAsync<string>("() => `${location.pathname} ${isSecureContext}`"));
         Assert.Empty(tab.Errors);

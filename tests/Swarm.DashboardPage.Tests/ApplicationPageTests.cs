@@ -90,12 +90,12 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     {
         await using Tab tab = await shop.OpenAsync();
 
-        await tab.ClickAsync("[aria-label=Queues] a", "export");
+        await tab.ClickAsync("[aria-label='Job kinds'] a", "export");
         await tab.SeeAsync("[aria-label='Backlog by partition'] tbody tr:first-child", "299");
         await tab.ClickAsync("[aria-label='Backlog by partition'] a", "globex");
         await tab.SeeAsync("[aria-label=Waiting] td", "partition");
 
-        await tab.FillAsync("#find", "export-1\n");
+        await tab.FillAsync("#find", "export:export-1\n");
         await tab.SeeAsync(".facts", "4,000 of 10,000 rows");
     }
 

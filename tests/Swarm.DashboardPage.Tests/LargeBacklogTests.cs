@@ -43,7 +43,9 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         _shop = new()
         {
             Managers = 1,
-            More = node => node.AddJobQueue<Ping, PingHandler>(static q => q.Concurrency = 100).Services.AddSingleton(_pings),
+            More = node => node.AddJobQueue("pings", static queue => queue.Concurrency = 100)
+                .AddJob<Ping, PingHandler>(static job => job.Queue = "pings")
+                .Services.AddSingleton(_pings),
         };
         return _shop.InitializeAsync();
     }
@@ -61,7 +63,7 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         {
             await _shop.Jobs.EnqueueManyAsync(
                 Enumerable.Range(first, Chunk).Select(static number => new FaultyShop.Export(number)),
-                static export => new() { Id = $"{export.Number}", Partition = export.Number % 3 == 0 ? "acme" : "globex" }
+                static export => new() { UniqueKey = $"{export.Number}", Partition = export.Number % 3 == 0 ? "acme" : "globex" }
             );
         }
 
@@ -73,7 +75,8 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
 
         await FailAsync(50_000, 50_000);
         await VisitAsync();
-        Assert.Equal(100_002u, (await _shop.Cluster.Client.JobHistory.ListCausesAsync()).Total);
+        var history = new Api.Ext.JobHistory.JobHistoryClient(_shop.Cluster.Client.Invoker);
+        Assert.Equal(100_002u, (await history.ListCausesAsync(new() { Limit = 1 })).Total);
     }
 
     private async Task FailAsync(int start, int count)
@@ -151,7 +154,7 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
     {
         await using Tab tab = await _shop.OpenAsync();
         await tab.SeeAsync("[aria-label='What fails'] tr");
-        await tab.SeeAsync("[aria-label='Queues'] tr");
+        await tab.SeeAsync("[aria-label='Job kinds'] tr");
         await tab.SeeAsync("[aria-label='Hosts'] tr");
         string[] requests = await tab.RunAsync<string[]>(
             "() => [...new Set(performance.getEntriesByType('resource').map(r => r.name).filter(name => name.includes('/api/')))]"

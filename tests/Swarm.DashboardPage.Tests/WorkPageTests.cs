@@ -49,10 +49,13 @@ public sealed class WorkPageTests
         await tab.ClickAsync("nav a", "Schedules");
         await tab.ClickAsync("td a", "report");
         await tab.ClickAsync("button", "Run now");
-        await tab.SeeAsync("dialog .notices", "Nothing starts until a host has this queue.");
+        await tab.SeeAsync("dialog .notices", "Nothing starts until a host has this job kind.");
         await tab.ClickAsync(Confirm, "Run now");
         await tab.ClickAsync("nav a", "Queues");
         await tab.SeeAsync("[aria-label='Waiting: 1']");
+        await tab.ClickAsync("[aria-label='Pause the queue mail']");
+        await tab.ClickAsync(Confirm, "Pause");
+        await tab.SeeAsync("[aria-label='Job kinds']", "queue paused");
 
         // A cluster of containers keeps its pages.
         await tab.SeeNoneAsync("nav a", "Stacks");
@@ -60,7 +63,7 @@ public sealed class WorkPageTests
         await tab.ClickAsync("nav a", "Cluster");
         await tab.SeeAsync(".notices", "report");
         await tab.ClickAsync("nav a", "Work");
-        await tab.SeeAsync("[aria-label=Queues]", "mail");
+        await tab.SeeAsync("[aria-label='Job kinds']", "mail");
         Assert.Empty(tab.Errors);
     }
 }

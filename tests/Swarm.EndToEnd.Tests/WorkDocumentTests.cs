@@ -76,8 +76,8 @@ public sealed class WorkDocumentTests : IDisposable
         const string Run = """
             using IHost host = builder.Build();
             await host.StartAsync();
-            EnqueueResult added = await host.Services.GetRequiredService<JobSchedules>().TriggerAsync("invoices");
-            await host.Services.GetRequiredService<JobQueues>().GetQueue("invoices").WaitAsync(added.Id);
+            EnqueueResult added = await host.Services.GetRequiredService<IJobSchedules>().TriggerAsync("invoices");
+            await host.Services.GetRequiredService<IJobManager>().WaitAsync(added.Id);
             await host.StopAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
@@ -96,7 +96,7 @@ public sealed class WorkDocumentTests : IDisposable
     [InlineData("docs/guides/job-limits.md", "AddJobQueue<Sync, SyncHandler>", "the small tenant has not waited")]
     [InlineData("docs/guides/job-batches.md", "AddJobQueue<Resize, AlbumHandler>", "publishes 2 pictures, 0 have failed\nannounces summer")]
     [InlineData("docs/guides/job-middleware.md", "AddJobMiddleware<TenantMiddleware>", "creates the report of acme")]
-    [InlineData("docs/guides/schedules.md", "AddJobQueue<Digest, DigestHandler>", "sends the digest of acme")]
+    [InlineData("docs/guides/schedules.md", "AddJob<Digest, DigestHandler>", "sends the digest of acme")]
     [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
@@ -109,9 +109,9 @@ public sealed class WorkDocumentTests : IDisposable
     [Level(TestLevel.Smoke)]
     public async Task History_HasTheJobThatHasSucceeded()
     {
-        string printed = await DocumentedCode.RunAsync("docs/guides/inspect-work.md", "JobHistory", ("/var/lib/app/node", $"{_home}/node"));
+        string printed = await DocumentedCode.RunAsync("docs/guides/inspect-work.md", "IJobManager", ("/var/lib/app/node", $"{_home}/node"));
 
-        Assert.Matches(@"^\w+ took \d+ ms on .+\n1 succeeded in 24 hours", printed);
+        Assert.Matches(@"^backup:\w+ took \d+ ms on .+\n1 succeeded in 24 hours", printed);
     }
 
     [Fact]

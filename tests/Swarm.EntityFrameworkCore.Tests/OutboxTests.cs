@@ -60,7 +60,7 @@ public abstract class OutboxTests : IAsyncLifetime
     public async Task ProcessEndsRightAfterTheCommit_TheNextOneRunsTheJob_AndItsFollower()
     {
         await CommitAsync(static async jobs =>
-            await jobs.EnqueueAsync(new Mail("second"), new() { After = await jobs.EnqueueAsync(new Mail("first")) })
+            await jobs.EnqueueAsync(new Mail("second"), new() { After = (await jobs.EnqueueAsync(new Mail("first"))).Id })
         );
         _host.Dispose();
 
@@ -74,16 +74,16 @@ public abstract class OutboxTests : IAsyncLifetime
     [Fact]
     public async Task RelayEndsBeforeItDeletesARow_TheJobRunsOnce()
     {
-        OutboxRow row = null!;
+        JobOutboxRow row = null!;
         await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("once")));
-        await UseAsync(async (db, _) => row = await db.Set<OutboxRow>().SingleAsync());
+        await UseAsync(async (db, _) => row = await db.Set<JobOutboxRow>().SingleAsync());
         await _host.StartAsync();
         await WaitForRowsAsync(0);
 
         await UseAsync(
             async (db, jobs) =>
             {
-                db.Add(new OutboxRow { Queue = row.Queue, Command = row.Command });
+                db.Add(JobOutboxRow.From(row.ToJob()));
                 await jobs.EnqueueAsync(new Mail("later"));
                 await db.SaveChangesAsync();
             }
@@ -99,7 +99,7 @@ public abstract class OutboxTests : IAsyncLifetime
         await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("a")));
         await StopDatabaseAsync();
         await _host.StartAsync();
-        await WaitForHealthAsync("jobs wait in the outbox of Shop");
+        await WaitForHealthAsync("jobs are waiting in the outbox for Shop");
 
         await StartDatabaseAsync();
 
@@ -107,21 +107,25 @@ public abstract class OutboxTests : IAsyncLifetime
         await WaitForHealthAsync(null);
     }
 
-    [Fact]
-    public async Task RowFromAnIncompatibleVersion_StaysAndIsReported()
+    [Theory]
+    [InlineData(2, "incompatible version")]
+    [InlineData(1, "corrupt")]
+    public async Task UnreadableRow_StaysAndIsReported_ButHoldsUpNoOtherJob(int version, string problem)
     {
         await UseAsync(
-            static async (db, _) =>
+            async (db, jobs) =>
             {
-                db.Add(new OutboxRow { Queue = "mail", Command = [0x08, 1, 0x12, 15, 0x0a, 10, .. "job/mail"u8, 0x12, 1, .. "a"u8] });
+                db.Add(new JobOutboxRow { FormatVersion = version, Kind = "mail" });
+                await jobs.EnqueueAsync(new Mail("other"));
                 await db.SaveChangesAsync();
             }
         );
 
         await _host.StartAsync();
 
-        await WaitForHealthAsync("incompatible version");
+        await WaitForHealthAsync(problem);
         await WaitForRowsAsync(1);
+        await Eventually.TrueAsync(() => _sent.Contains("other"));
     }
 
     // MassTransit#6216 and #5641
@@ -129,14 +133,14 @@ public abstract class OutboxTests : IAsyncLifetime
     public async Task RejectedRow_AndAFullQueue_StayAndAreReported_ButHoldUpNoOtherJob()
     {
         await _host.StartAsync();
-        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("orphan"), new() { After = new JobReference("mail", "typo") }));
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("orphan"), new() { After = "mail:typo" }));
         await WaitForHealthAsync("there is no such job");
 
         await CommitAsync(static jobs => jobs.EnqueueManyAsync(Enumerable.Repeat(new Parcel(), 300)));
         await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("other")));
 
         await Eventually.TrueAsync(() => _sent.Contains("other"));
-        await WaitForHealthAsync("the queue 'parcel' has no room");
+        await WaitForHealthAsync("the job kind 'parcel' has no room");
         await WaitForRowsAsync(300);
     }
 
@@ -144,14 +148,14 @@ public abstract class OutboxTests : IAsyncLifetime
     public async Task JobThatHasNotLeftTheOutbox_CannotBeOvertaken_ByItsFollowerOrItsBatch()
     {
         await _host.StartAsync();
-        EnqueueResult? rolledBack = null;
-        await UseAsync(async (_, jobs) => rolledBack = await jobs.EnqueueAsync(new Mail("first")));
+        string rolledBack = "";
+        await UseAsync(async (_, jobs) => rolledBack = (await jobs.EnqueueAsync(new Mail("first"))).Id);
 
         Task follower = _host.Services.GetRequiredService<IJobClient>().EnqueueAsync(new Mail("second"), new() { After = rolledBack });
 
         Assert.Equal(Core.SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<Core.SwarmException>(() => follower)).Code);
         await Assert.ThrowsAsync<InvalidOperationException>(() =>
-            CommitAsync(jobs => jobs.EnqueueAsync(new Mail("a"), new() { Batch = rolledBack }))
+            CommitAsync(jobs => jobs.EnqueueAsync(new Mail("a"), new() { Batch = _host.Services.GetRequiredService<IJobBatches>().Get(rolledBack) }))
         );
     }
 
@@ -192,14 +196,15 @@ public abstract class OutboxTests : IAsyncLifetime
             .AddSingleton(_sent)
             .AddDbContext<Shop>(UseDatabase)
             .AddSwarmNode(node => node.StateDirectory = Path.Combine(Folder.FullName, "node"))
-            .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1)
-            .AddJobSender<Parcel>(configure: static queue => queue.MaxJobs = 1)
+            .AddJob<Mail, MailHandler>()
+            .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 1)
+            .AddJobSender<Parcel>(configure: static job => job.MaxJobs = 1)
             .AddJobOutbox<Shop>(static outbox => outbox.PollInterval = TimeSpan.FromMilliseconds(50));
         change?.Invoke(builder.Services);
         return builder.Build();
     }
 
-    private async Task UseAsync(Func<Shop, IJobClient, Task> use)
+    protected async Task UseAsync(Func<DbContext, IJobClient, Task> use)
     {
         await using AsyncServiceScope scope = _host.Services.CreateAsyncScope();
         Shop db = scope.ServiceProvider.GetRequiredService<Shop>();
@@ -215,7 +220,7 @@ public abstract class OutboxTests : IAsyncLifetime
             }
         );
 
-    private Task WaitForRowsAsync(int count) => UseAsync((db, _) => Eventually.TrueAsync(() => db.Set<OutboxRow>().Count() == count));
+    private Task WaitForRowsAsync(int count) => UseAsync((db, _) => Eventually.TrueAsync(() => db.Set<JobOutboxRow>().Count() == count));
 
     private async Task WaitForHealthAsync(string? words)
     {
@@ -227,13 +232,13 @@ public abstract class OutboxTests : IAsyncLifetime
         Assert.Equal(words is null ? HealthStatus.Healthy : HealthStatus.Degraded, report.Status);
     }
 
-    private sealed record Mail(string To);
+    protected sealed record Mail(string To);
 
     private sealed record Parcel;
 
     private sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
     {
-        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddJobOutbox();
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.HasDefaultSchema("shop").AddJobOutbox();
     }
 
     private sealed class MailHandler(ConcurrentQueue<string> sent) : IJobHandler<Mail>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 
 namespace Swarm.EntityFrameworkCore.Tests;
@@ -24,6 +25,27 @@ public sealed class PostgresOutboxTests : OutboxTests
         await StartDatabaseAsync();
         await base.InitializeAsync();
     }
+
+    // CAP#118 and #1521
+    [Fact]
+    public Task TransactionScope_OnlyTheCompletedOneStoresItsJob() =>
+        UseAsync(
+            static async (db, jobs) =>
+            {
+                foreach (string name in new[] { "rolled back", "unsaved", "completed" })
+                {
+                    using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+                    await jobs.EnqueueAsync(new Mail(name), new() { UniqueKey = name });
+                    await (name == "unsaved" ? Task.CompletedTask : db.SaveChangesAsync());
+                    if (name == "completed")
+                    {
+                        scope.Complete();
+                    }
+                }
+
+                Assert.Equal(["completed"], await db.Database.SqlQuery<string>($"SELECT \"JobKey\" FROM shop.swarm_job_outbox").ToListAsync());
+            }
+        );
 
     protected override void UseDatabase(DbContextOptionsBuilder options) =>
         options.UseNpgsql($"Host={Data};Username=postgres;Database=shop");

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Jobs;
@@ -10,7 +11,7 @@ using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands of <c>swarmctl work</c> that say what queues have done.</summary>
+/// <summary>The commands of <c>swarmctl work</c> that query job history.</summary>
 internal static class JobHistoryCommands
 {
     private const int DefaultLimit = 100;
@@ -18,7 +19,7 @@ internal static class JobHistoryCommands
 
     public static Command Jobs(Cli cli)
     {
-        Argument<string> queue = new("queue") { Description = "Name of the queue" };
+        Argument<string> kind = new("kind") { Description = "Job kind" };
         Option<string?> state = Flag.OneOf(
             "--state",
             "The list: succeeded (default), failed, retrying, cancelled, running or waiting",
@@ -38,13 +39,13 @@ internal static class JobHistoryCommands
         var flags = new ListFlags();
         return cli.CreateCommand(
             "jobs",
-            "List the jobs of a queue, also those that have ended",
-            [queue, state, partition, error, since, until, limit, page, .. flags.Symbols],
+            "List the jobs of a kind, including completed ones",
+            [kind, state, partition, error, since, until, limit, page, .. flags.Symbols],
             async run =>
             {
                 var request = new ListJobsRequest
                 {
-                    Work = run.Get(queue),
+                    Work = ToWork(run.Get(kind)),
                     List = run.Result.GetWord<JobList>(state) ?? JobList.Succeeded,
                     Partition = run.Get(partition) ?? "",
                     ErrorText = run.Get(error) ?? "",
@@ -53,16 +54,16 @@ internal static class JobHistoryCommands
                     Limit = (uint)(run.Get(limit) ?? DefaultLimit),
                     PageToken = run.Get(page) ?? "",
                 };
-                ListJobsResponse response = await run.Client.JobHistory.ListJobsAsync(request, run.Cancellation);
+                ListJobsResponse response = await ReadAsync(run, (api, call) => api.ListJobsAsync(request, call));
                 Claim[] jobs = [.. response.Jobs];
                 run.PrintList(
                     flags,
                     jobs,
-                    static job => ForeignText.Clean(job.Key),
+                    static job => GetId(job.Work, job.Key),
                     () =>
                         TextTable.Of(
                             jobs,
-                            ("ID", static job => job.Key),
+                            ("ID", static job => GetId(job.Work, job.Key)),
                             ("Partition", static job => job.Job.Partition),
                             ("Added", static job => FormatTime(job.Job.AddedMs)),
                             ("Since", static job => FormatTime(job.SinceMs)),
@@ -80,20 +81,19 @@ internal static class JobHistoryCommands
 
     public static Command Job(Cli cli)
     {
-        Argument<string> queue = new("queue") { Description = "Name of the queue" };
-        Argument<string> id = new("id") { Description = "ID of the job" };
+        Argument<string> id = new("id") { Description = "Job ID such as sendmail:order-7, or a job kind if a key follows" };
+        Argument<string?> key = new("key") { Description = "Unique key of the job", Arity = ArgumentArity.ZeroOrOne };
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand(
             "job",
             "Show a job with its arguments, attempts and stack traces",
-            [queue, id, .. format.Symbols],
+            [id, key, .. format.Symbols],
             async run =>
             {
-                JobDetails details = await run.Client.JobHistory.GetJobAsync(
-                    run.Get(queue),
-                    run.Get(id),
-                    cancellationToken: run.Cancellation
-                );
+                GetJobRequest request = run.Result.GetValue(key) is { } uniqueKey
+                    ? new GetJobRequest { Work = ToWork(run.Get(id)), Key = uniqueKey }
+                    : ParseId(run.Get(id));
+                JobDetails details = await ReadAsync(run, (api, call) => api.GetJobAsync(request, call));
                 if (!format.TryPrint(run, details))
                 {
                     Print(details, run.Output);
@@ -104,37 +104,38 @@ internal static class JobHistoryCommands
 
     public static Command Failures(Cli cli)
     {
-        Argument<string?> queue = OptionalQueue();
+        Argument<string?> kind = OptionalKind();
         Option<long?> limit = LimitFlag();
         Option<long?> page = Flag.Value("--page", "Continue an earlier list", "number", static text => Parse.Number(text, 0, int.MaxValue));
         var flags = new ListFlags();
         return cli.CreateCommand(
             "failures",
             "Group the failed and retrying jobs by their causes",
-            [queue, limit, page, .. flags.Symbols],
+            [kind, limit, page, .. flags.Symbols],
             async run =>
             {
                 int offset = (int)(run.Get(page) ?? 0);
-                ListJobCausesResponse response = await run.Client.JobHistory.ListCausesAsync(
-                    run.Result.GetValue(queue) ?? "",
-                    offset,
-                    (int)(run.Get(limit) ?? DefaultLimit),
-                    run.Cancellation
-                );
+                var request = new ListJobCausesRequest
+                {
+                    Work = ToWork(run.Result.GetValue(kind) ?? ""),
+                    Offset = (uint)offset,
+                    Limit = (uint)(run.Get(limit) ?? DefaultLimit),
+                };
+                ListJobCausesResponse response = await ReadAsync(run, (api, call) => api.ListCausesAsync(request, call));
                 Cause[] causes = [.. response.Causes];
                 run.PrintList(
                     flags,
                     causes,
-                    static cause => ForeignText.Clean(cause.Example.Key),
+                    static cause => GetId(cause.Work, cause.Example.Key),
                     () =>
                         TextTable.Of(
                             causes,
-                            ("Queue", static cause => WorkSummary.GetName(cause.Work)),
+                            ("Kind", static cause => WorkSummary.GetName(cause.Work)),
                             ("State", static cause => cause.IsRetrying ? "RETRYING" : "FAILED"),
                             ("Jobs", static cause => Format(cause.Count)),
                             ("First", static cause => FormatTime(cause.FirstMs)),
                             ("Last", static cause => FormatTime(cause.LastMs)),
-                            ("Example", static cause => cause.Example.Key),
+                            ("Example", static cause => GetId(cause.Work, cause.Example.Key)),
                             ("Error", static cause => cause.Example.Error)
                         )
                 );
@@ -145,25 +146,26 @@ internal static class JobHistoryCommands
 
     public static Command Stats(Cli cli)
     {
-        Argument<string?> queue = OptionalQueue();
+        Argument<string?> kind = OptionalKind();
         Option<bool> hours = new("--hours") { Description = "One row for each hour, and not for each minute" };
         Option<long?> limit = Flag.Value("--limit", $"Number of minutes or hours (default: {DefaultPeriods})", "number", static text =>
-            Parse.Number(text, 1, JobHistoryOperations.MaxReportMinutes)
+            Parse.Number(text, 1, ClaimLimits.MaxHistoryMinutes)
         );
         var flags = new ListFlags();
         return cli.CreateCommand(
             "stats",
             "Show the numbers and the times of jobs, by minute or by hour",
-            [queue, hours, limit, .. flags.Symbols],
+            [kind, hours, limit, .. flags.Symbols],
             async run =>
             {
                 int count = (int)(run.Get(limit) ?? DefaultPeriods);
-                JobReport report = await run.Client.JobHistory.GetReportAsync(
-                    run.Result.GetValue(queue) ?? "",
-                    count,
-                    run.Get(hours),
-                    run.Cancellation
-                );
+                var request = new GetJobReportRequest
+                {
+                    Work = ToWork(run.Result.GetValue(kind) ?? ""),
+                    Periods = (uint)count,
+                    ByHour = run.Get(hours),
+                };
+                JobReport report = await ReadAsync(run, (api, call) => api.GetReportAsync(request, call));
                 JobPeriod[] periods = [.. report.Periods];
                 run.PrintList(
                     flags,
@@ -207,16 +209,16 @@ internal static class JobHistoryCommands
             {
                 if (run.Result.GetValue(id) is { } one)
                 {
-                    JobRun[] runs = [.. (await run.Client.JobHistory.GetScheduleAsync(one, run.Cancellation)).LastRuns];
-                    run.PrintList(flags, runs, static r => ForeignText.Clean(r.Key), () => RunTable(runs));
+                    JobSchedule schedule =
+                        Array.Find(await ListSchedulesAsync(run, one, after: "", limit: 1), s => s.Id == one)
+                        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{one}' does not exist. IDs are case-sensitive");
+                    JobRun[] runs = [.. schedule.LastRuns];
+                    run.PrintList(flags, runs, r => GetId(schedule.Work, r.Key), () => RunTable(schedule.Work, runs));
                     return;
                 }
 
                 int rows = (int)(run.Get(limit) ?? DefaultLimit);
-                JobSchedule[] all =
-                [
-                    .. await run.Client.JobHistory.ListSchedulesAsync(run.Get(prefix) ?? "", run.Get(page) ?? "", rows, run.Cancellation),
-                ];
+                JobSchedule[] all = await ListSchedulesAsync(run, run.Get(prefix) ?? "", run.Get(page) ?? "", rows);
                 run.PrintList(
                     flags,
                     all,
@@ -225,9 +227,9 @@ internal static class JobHistoryCommands
                         TextTable.Of(
                             all,
                             ("ID", static s => s.Id),
-                            ("Queue", static s => WorkSummary.GetName(s.Work)),
+                            ("Kind", static s => WorkSummary.GetName(s.Work)),
                             ("Rule", static s => $"{s.Rule.Expression} ({s.Rule.TimeZone})"),
-                            ("Next", static s => s.IsPaused ? "paused" : Human.FormatTime(s.Status.Next)),
+                            ("Next", static s => s.IsPaused ? "paused" : FormatNext(s.Status)),
                             ("Last Run", static s =>
                                 s.LastRuns is [var last, ..] ? $"{Wire.Name(last.Outcome)} {FormatTime(last.EndedMs)}" : ""
                             ),
@@ -239,12 +241,45 @@ internal static class JobHistoryCommands
         );
     }
 
-    private static Argument<string?> OptionalQueue() =>
-        new("queue") { Description = "Name of the queue (default: all queues)", Arity = ArgumentArity.ZeroOrOne };
+    /// <summary>Formats a schedule's next occurrence. Empty until the leader has planned it.</summary>
+    public static string FormatNext(ScheduleStatus? status) =>
+        status switch
+        {
+            null or { Rule: "" } => "",
+            { Next: null } => "Never",
+            _ => Human.FormatTime(status.Next),
+        };
+
+    /// <summary>Splits a job ID into its work and key.</summary>
+    public static GetJobRequest ParseId(string id) =>
+        JobId.TryParse(id, out string? kind, out string? key)
+            ? new GetJobRequest { Work = ToWork(kind), Key = key }
+            : throw new SwarmException(SwarmErrorCode.NotFound, $"'{id}' is not a job ID. Use the form KIND:KEY, such as sendmail:order-7");
+
+    private static string GetId(string work, string key) => ForeignText.Clean(JobId.Create(ClaimIds.GetName(work), key));
+
+    private static string ToWork(string kind) =>
+        kind.Length == 0 || kind.Contains('/', StringComparison.Ordinal) ? kind.ToLowerInvariant() : ClaimIds.OfWork(WorkKind.Job, kind);
+
+    // These commands print the wire messages for --format json.
+    private static Task<T> ReadAsync<T>(Invocation run, Func<JobHistory.JobHistoryClient, CallOptions, AsyncUnaryCall<T>> read) =>
+        JobConnection.Create(run.Client).ReadAsync((invoker, call) => read(new JobHistory.JobHistoryClient(invoker), call), run.Cancellation);
+
+    private static async Task<JobSchedule[]> ListSchedulesAsync(Invocation run, string prefix, string after, int limit)
+    {
+        var request = new ListSchedulesRequest { Prefix = prefix, After = after, Limit = (uint)limit, WithRuns = true };
+        ListSchedulesResponse response = await JobConnection
+            .Create(run.Client)
+            .ReadAsync((invoker, call) => new Claims.ClaimsClient(invoker).ListSchedulesAsync(request, call), run.Cancellation);
+        return [.. response.Schedules];
+    }
+
+    private static Argument<string?> OptionalKind() =>
+        new("kind") { Description = "Job kind (default: all kinds)", Arity = ArgumentArity.ZeroOrOne };
 
     private static Option<long?> LimitFlag() =>
         Flag.Value("--limit", $"Maximum number of rows (default: {DefaultLimit})", "number", static text =>
-            Parse.Number(text, 1, JobHistoryOperations.MaxPageSize)
+            Parse.Number(text, 1, ClaimLimits.MaxBatch)
         );
 
     private static Option<string?> PageFlag() => Flag.Text("--page", "Continue an earlier list", "token");
@@ -256,10 +291,10 @@ internal static class JobHistoryCommands
                 $"For the next rows, add: --page '{ForeignText.Clean(token).Replace("'", "'\\''", StringComparison.Ordinal)}'"
             );
 
-    private static TextTable RunTable(JobRun[] runs) =>
+    private static TextTable RunTable(string work, JobRun[] runs) =>
         TextTable.Of(
             runs,
-            ("Job", static r => r.Key),
+            ("Job", r => GetId(work, r.Key)),
             ("Planned", static r => r.Planned is { TimeMs: > 0 } planned ? FormatTime(planned.TimeMs) : "manual"),
             ("Outcome", static r => Wire.Name(r.Outcome)),
             ("Started", static r => FormatTime(r.StartedMs)),
@@ -272,7 +307,8 @@ internal static class JobHistoryCommands
     {
         Claim job = details.Job;
         var fields = new FieldList();
-        fields.Add("ID", job.Key);
+        fields.Add("ID", GetId(job.Work, job.Key));
+        fields.AddIfSet("Queue", job.Explanation.Queue);
         bool isDeleted =
             !details.IsStored && details.Runs[0].Outcome is not (JobRun.Types.Outcome.Succeeded or JobRun.Types.Outcome.Cancelled);
         fields.Add("State", isDeleted ? "DELETED" : Wire.Name(job.State));
@@ -283,8 +319,8 @@ internal static class JobHistoryCommands
             "Not Before",
             job.State == Claim.Types.State.Waiting ? FormatTime(job.DelayMs > 0 ? job.SinceMs + job.DelayMs : job.Job.RunAtMs) : ""
         );
-        fields.AddIfSet("Follows", job.Job.After);
-        fields.AddIfSet("Batch", job.Job.Batch);
+        fields.AddIfSet("Follows", FormatLink(job.Job.After));
+        fields.AddIfSet("Batch", FormatLink(job.Job.Batch));
         fields.Add("Arguments", details.HasData ? job.Job.Arguments.ToStringUtf8() : "not known");
         foreach ((string name, string value) in JobHeaders.Parser.ParseFrom(job.Job.Headers).Values)
         {
@@ -313,6 +349,8 @@ internal static class JobHistoryCommands
 
     private static string FormatTime(long milliseconds) =>
         milliseconds == 0 ? "" : Human.FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds).ToTimestamp());
+
+    private static string FormatLink(string claimId) => claimId.Split('/', 3) is [_, var kind, var key] ? JobId.Create(kind, key) : "";
 
     private static string FormatSpan(long milliseconds) => GoDuration.Format(TimeSpan.FromMilliseconds(milliseconds));
 

@@ -23,23 +23,21 @@ internal static class WorkCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "work",
-            "Manage the queues, keyed work, leader-only work and locks of applications",
-            ChangeKeys(cli, "cancel", "Cancel jobs, or remove keys with their checkpoints", static (run, work, key) =>
-                run.Client.Work.CancelAsync(work, key, run.Cancellation)
-            ),
+            "Manage the jobs, queues, keyed work, leader-only work and locks of applications",
+            Cancel(cli),
             Delete(cli),
             JobHistoryCommands.Failures(cli),
             Inspect(cli),
             JobHistoryCommands.Job(cli),
             JobHistoryCommands.Jobs(cli),
             List(cli),
-            ChangeWork(cli, "pause", "Pause a queue: running jobs continue, and no others start", static (run, work) =>
-                run.Client.Work.PauseAsync(work, run.Cancellation)
+            SetPause(cli, "pause", "Pause a job kind or a queue. Running jobs continue", static (jobs, isQueue) =>
+                isQueue ? jobs.PauseQueueAsync : jobs.PauseKindAsync
             ),
             Ps(cli),
             Remove(cli),
-            ChangeWork(cli, "resume", "End the pause of a queue", static (run, work) =>
-                run.Client.Work.ResumeAsync(work, run.Cancellation)
+            SetPause(cli, "resume", "Resume a job kind or a queue", static (jobs, isQueue) =>
+                isQueue ? jobs.ResumeQueueAsync : jobs.ResumeKindAsync
             ),
             Retry(cli),
             Revoke(cli),
@@ -50,6 +48,12 @@ internal static class WorkCommands
 
     private static Argument<string> WorkArgument() =>
         new("work name") { Description = "Name or ID of the work, for example sendmail, job/sendmail or locks" };
+
+    private static Argument<string> WorkOrJobArgument() =>
+        new("work name") { Description = "Name or ID of the work, or a job ID such as sendmail:order-7" };
+
+    private static Argument<string[]> KeysArgument() =>
+        new("key") { Description = "Keys as listed by 'work ps', or more job IDs after a job ID", Arity = ArgumentArity.ZeroOrMore };
 
     private static Command List(Cli cli)
     {
@@ -147,57 +151,79 @@ internal static class WorkCommands
 
     private static Command Run(Cli cli)
     {
-        Argument<string> work = WorkArgument();
-        return cli.CreateCommand("run", "Add one more job to a queue with a schedule, and print its ID", [work], async run =>
-            run.Output.WriteLine(await run.Client.Work.RunAsync(run.Get(work), run.Cancellation))
+        Argument<string> id = new("id") { Description = "ID of the schedule" };
+        return cli.CreateCommand("run", "Trigger a schedule, and print the new job's ID", [id], async run =>
+        {
+            Cli.Require(
+                ClaimIds.IsValidKey(run.Get(id)) && run.Get(id).Length <= ClaimLimits.MaxScheduleIdLength,
+                "the schedule ID is invalid. 'swarmctl work schedules' lists the IDs"
+            );
+            run.Output.WriteLine((await run.Client.Schedules.TriggerAsync(run.Get(id), run.Cancellation)).Id);
+        });
+    }
+
+    private static Command Cancel(Cli cli)
+    {
+        Argument<string> work = WorkOrJobArgument();
+        Argument<string[]> keys = KeysArgument();
+        return cli.CreateCommand("cancel", "Cancel jobs, or remove keys with their checkpoints", [work, keys], run =>
+            ForEachKeyAsync(run, work, keys, (id, key) =>
+                IsJobKind(id)
+                    ? ChangeJobAsync(run, id, key, run.Client.Jobs.CancelAsync, "has already completed or been canceled")
+                    : run.Client.Work.RemoveKeyAsync(id, key, run.Cancellation)
+            )
         );
     }
 
     private static Command Retry(Cli cli)
     {
-        Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key") { Description = "IDs of jobs, or keys", Arity = ArgumentArity.ZeroOrMore };
-        Option<bool> failed = new("--failed") { Description = "Retry all failed jobs of the queue" };
+        Argument<string> work = WorkOrJobArgument();
+        Argument<string[]> keys = KeysArgument();
+        Option<bool> failed = new("--failed") { Description = "Retry all failed jobs of the kind" };
         const string Description = "Start failed jobs again, or end a delay or a quarantine";
         return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
             {
-                int count = await run.Client.Work.RetryFailedAsync(run.Get(work), run.Cancellation);
+                int count = await run.Client.Jobs.RetryFailedAsync(await ResolveKindAsync(run, work), run.Cancellation);
                 run.Output.WriteLine($"Retried {Human.Count(count, "job")}.");
                 return;
             }
 
-            await ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.RetryAsync(id, key, run.Cancellation));
+            await ForEachKeyAsync(run, work, keys, (id, key) =>
+                IsJobKind(id)
+                    ? ChangeJobAsync(run, id, key, run.Client.Jobs.RetryAsync, "is running, or is waiting without a delay")
+                    : run.Client.Work.RetryAsync(id, key, run.Cancellation)
+            );
         });
     }
 
     private static Command Delete(Cli cli)
     {
-        Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key") { Description = "IDs of jobs", Arity = ArgumentArity.ZeroOrMore };
-        Option<bool> failed = new("--failed") { Description = "Delete all failed jobs of the queue" };
+        Argument<string> work = WorkOrJobArgument();
+        Argument<string[]> keys = KeysArgument();
+        Option<bool> failed = new("--failed") { Description = "Delete all failed jobs of the kind" };
         return cli.CreateCommand("delete", "Delete jobs that do not run", [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
             {
-                int count = await run.Client.Work.DeleteFailedAsync(run.Get(work), run.Cancellation);
+                int count = await run.Client.Jobs.DeleteFailedAsync(await ResolveKindAsync(run, work), run.Cancellation);
                 run.Output.WriteLine($"Deleted {Human.Count(count, "job")}.");
                 return;
             }
 
-            await ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.DeleteAsync(id, key, run.Cancellation));
+            await ForEachKeyAsync(run, work, keys, (id, key) =>
+            {
+                Cli.Require(IsJobKind(id), "only jobs can be deleted. You can revoke a lock, or cancel a key");
+                return ChangeJobAsync(run, id, key, run.Client.Jobs.DeleteAsync, "was not deleted");
+            });
         });
     }
 
     private static Command Revoke(Cli cli)
     {
-        Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key")
-        {
-            Description = "IDs of jobs, keys, or names of locks. Leader-only work has none",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
+        Argument<string> work = WorkOrJobArgument();
+        Argument<string[]> keys = KeysArgument();
         return cli.CreateCommand("revoke", "Take work or a lock from its host. The code on this host can still run", [work, keys], run =>
             ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.RevokeAsync(id, key, run.Cancellation))
         );
@@ -224,23 +250,50 @@ internal static class WorkCommands
         });
     }
 
-    private static Command ChangeWork(Cli cli, string name, string description, Func<Invocation, string, Task> change)
+    private static Command SetPause(
+        Cli cli,
+        string name,
+        string description,
+        Func<IJobManager, bool, Func<string, CancellationToken, Task>> getChange
+    )
     {
-        Argument<string> work = WorkArgument();
-        return cli.CreateCommand(name, description, [work], async run =>
+        Argument<string> work = new("work name") { Description = "Job kind, or the queue name with --queue" };
+        Option<bool> queue = new("--queue") { Description = "Select a queue, with all its job kinds" };
+        return cli.CreateCommand(name, description, [work, queue], async run =>
         {
-            await change(run, run.Get(work));
+            Cli.Require(run.Get(work).Length > 0, "the name is empty");
+            string target = run.Get(queue) ? run.Get(work) : await ResolveKindAsync(run, work);
+            await getChange(run.Client.Jobs, run.Get(queue))(target, run.Cancellation);
             run.Output.WriteLine(run.Get(work));
         });
     }
 
-    private static Command ChangeKeys(Cli cli, string name, string description, Func<Invocation, string, string, Task> change)
+    private static bool IsJobKind(string work) => ClaimIds.GetKind(work) == WorkKind.Job;
+
+    private static async Task<string> ResolveKindAsync(Invocation run, Argument<string> work)
     {
-        Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key") { Description = "Values of the column Key of 'work ps'", Arity = ArgumentArity.OneOrMore };
-        return cli.CreateCommand(name, description, [work, keys], run =>
-            ForEachKeyAsync(run, work, keys, (id, key) => change(run, id, key))
-        );
+        WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
+        Cli.Require(found.Kind == WorkKind.Job, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a job kind");
+        return found.Name;
+    }
+
+    private static async Task ChangeJobAsync(
+        Invocation run,
+        string work,
+        string key,
+        Func<string, CancellationToken, Task<JobChangeOutcome>> change,
+        string unchanged
+    )
+    {
+        // JobId.Create would throw for a malformed key, which should be reported like any other unknown one.
+        string id = $"{ClaimIds.GetName(work)}:{key}";
+        switch (await change(id, run.Cancellation))
+        {
+            case JobChangeOutcome.NotFound:
+                throw new SwarmException(SwarmErrorCode.NotFound, $"the job '{id}' does not exist. Check 'swarmctl work ps {work}'");
+            case JobChangeOutcome.Unchanged:
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the job '{id}' {unchanged}");
+        }
     }
 
     private static bool SelectsFailed(Invocation run, Argument<string[]> keys, Option<bool> failed)
@@ -256,6 +309,18 @@ internal static class WorkCommands
         Func<string, string, Task> change
     )
     {
+        if (JobId.TryParse(run.Get(work), out _, out _))
+        {
+            string[] ids = [run.Get(work), .. run.Result.GetValue(keys) ?? []];
+            await run.ForEachAsync(ids, async id =>
+            {
+                GetJobRequest job = JobHistoryCommands.ParseId(id);
+                await change(job.Work, job.Key);
+                run.Output.WriteLine(id);
+            });
+            return;
+        }
+
         WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
         if (run.Result.GetValue(keys) is null or [])
         {
@@ -276,14 +341,15 @@ internal static class WorkCommands
         TextTable
             .Of(
                 all,
-                ("Kind", static w => GetKind(w)),
+                ("Type", static w => GetWorkType(w)),
                 ("Name", static w => w.Name),
                 ("Hosts", static w => Format(w.Hosts)),
                 ("Waiting", static w => Format(w.Waiting)),
                 ("Running", static w => Format(w.Running)),
                 ("Failed", static w => Format(w.Failed)),
-                ("Paused", static w => w.IsPaused ? "yes" : "no")
+                ("Paused", static w => GetPause(w))
             )
+            .AddColumn("Queue", all.Select(static w => w.Queue), all.Any(static w => w.Queue.Length > 0))
             .AddColumn("Schedule", all.Select(static w => w.Schedule?.Rule ?? ""), all.Any(static w => w.Schedule is not null))
             .AddColumn("Next", all.Select(GetNext), all.Any(static w => w.Schedule is not null))
             .AddColumn("Problem", all.Select(GetProblem), all.Any(static w => GetProblem(w).Length > 0));
@@ -300,11 +366,12 @@ internal static class WorkCommands
     {
         var fields = new FieldList();
         fields.Add("ID", work.Id);
+        fields.AddIfSet("Queue", work.Queue);
         fields.Add("Hosts", Format(work.Hosts));
         fields.Add("Waiting", Format(work.Waiting));
         fields.Add("Running", Format(work.Running));
         fields.Add("Failed", Format(work.Failed));
-        fields.Add("Paused", work.IsPaused ? "yes" : "no");
+        fields.Add("Paused", GetPause(work));
         fields.AddIfSet("Problem", work.Problem);
         fields.AddIfSet("Schedule", work.Schedule?.Rule);
         fields.AddIfSet(" Next", GetNext(work));
@@ -341,24 +408,35 @@ internal static class WorkCommands
     private static Struct ToMessage(WorkSummary work) =>
         Structs.Of(
             ("id", Structs.Text(work.Id)),
-            ("kind", Structs.Text(GetKind(work))),
+            ("type", Structs.Text(GetWorkType(work))),
             ("name", Structs.Text(work.Name)),
             ("hosts", Value.ForNumber(work.Hosts)),
             ("waiting", Value.ForNumber(work.Waiting)),
             ("running", Value.ForNumber(work.Running)),
             ("failed", Value.ForNumber(work.Failed)),
             ("paused", Value.ForBool(work.IsPaused)),
+            ("queue", Structs.Text(work.Queue)),
+            ("queuePaused", Value.ForBool(work.IsQueuePaused)),
             ("schedule", Structs.Text(work.Schedule?.Rule ?? "")),
             ("next", Structs.Time(work.Schedule?.Next?.ToDateTimeOffset())),
             ("problem", Structs.Text(GetProblem(work))),
             ("plannedRuns", Value.ForList([.. GetHistory(work).Select(Structs.Text)]))
         );
 
-    private static string GetNext(WorkSummary work) => work.Schedule?.Next is { } next ? Human.FormatTime(next) : "";
+    private static string GetNext(WorkSummary work) => JobHistoryCommands.FormatNext(work.Schedule);
+
+    private static string GetPause(WorkSummary work) =>
+        (work.IsPaused, work.IsQueuePaused) switch
+        {
+            (true, true) => "kind and queue",
+            (true, false) => "yes",
+            (false, true) => "queue",
+            _ => "no",
+        };
 
     private static IEnumerable<string> GetHistory(WorkSummary work) => work.Schedule?.History.Select(ScheduleRecords.Describe) ?? [];
 
-    private static string GetKind(WorkSummary work) => work.Id.Split('/')[0];
+    private static string GetWorkType(WorkSummary work) => work.Id.Split('/')[0];
 
     private static string GetKey(WorkSummary work, Claim claim) =>
         work.Kind switch

@@ -18,6 +18,9 @@ public sealed class CronRule
     private const string EverySecond = "@every_second";
     private const string Every = "@every ";
 
+    // Cronos searches until the year 9999. Starting here covers every calendar layout, and gives up quickly.
+    private static readonly DateTime LastDecades = new(9960, 1, 1, 0, 0, 0, DateTimeKind.Utc);
+
     // A time is planned if one of the expressions has it.
     private readonly CronExpression[] _times;
 
@@ -46,6 +49,8 @@ public sealed class CronRule
 
     private (DateTimeOffset Start, TimeSpan Length)? Interval { get; init; }
 
+    private QuartzCron? Quartz { get; init; }
+
     /// <summary>Creates a rule with the default overlap and deadline.</summary>
     /// <param name="expression">The minute, hour, day of the month, month and day of the week, or a macro such as <c>@daily</c>.</param>
     /// <param name="timeZoneName">The name of the time zone, such as <c>Europe/Vienna</c> or <c>UTC</c>.</param>
@@ -73,11 +78,18 @@ public sealed class CronRule
             return false;
         }
 
+        if (times.Length == 0)
+        {
+            error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
+            return false;
+        }
+
         return TryCreate(expression, times, timeZoneName, zone, out rule, out error);
     }
 
-    /// <summary>Parses a cron expression with an optional leading seconds field, or an interval such as <c>@every 90s</c>.</summary>
+    /// <summary>Parses a cron expression or an interval such as <c>@every 90s</c>. An expression that never fires is valid.</summary>
     /// <param name="expression">The cron expression or the interval.</param>
+    /// <param name="dialect">How to interpret a cron expression. Every dialect supports a leading seconds field.</param>
     /// <param name="timeZoneName">The name of the time zone.</param>
     /// <param name="start">The time from which an interval counts.</param>
     /// <param name="rule">The rule, with the default overlap policy and deadline.</param>
@@ -86,6 +98,7 @@ public sealed class CronRule
     [Experimental("SWARM001")]
     public static bool TryParse(
         string expression,
+        CronDialect dialect,
         string timeZoneName,
         DateTimeOffset start,
         [NotNullWhen(true)] out CronRule? rule,
@@ -95,26 +108,36 @@ public sealed class CronRule
     {
         ArgumentNullException.ThrowIfNull(expression);
         ArgumentNullException.ThrowIfNull(timeZoneName);
+        if (!Enum.IsDefined(dialect))
+        {
+            throw new ArgumentOutOfRangeException(nameof(dialect));
+        }
+
         rule = null;
         if (expression.StartsWith(Every, StringComparison.OrdinalIgnoreCase))
         {
             return TryCreateInterval(expression, timeZoneName, start, zone, out rule, out error);
         }
 
+        if (dialect == CronDialect.Quartz)
+        {
+            return TryCreateQuartz(expression, timeZoneName, zone, out rule, out error);
+        }
+
         if (SplitFields(expression).Length == 7)
         {
-            error = $"\"{expression}\" has seven fields: remove the last one, which is the year";
+            error = $"\"{expression}\" has seven fields: remove the last one, which is the year, or use the Quartz dialect";
             return false;
         }
 
-        if (SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
+        if (dialect == CronDialect.Unix && SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
         {
             error =
                 $"\"{expression}\" has a number for the weekday, but Quartz and cron count the days differently: use a name, such as MON";
             return false;
         }
 
-        if (ToTimes(expression) is not { } times)
+        if (ToTimes(expression, dialect) is not { } times)
         {
             error =
                 $"\"{expression}\" is not a cron expression: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
@@ -133,6 +156,11 @@ public sealed class CronRule
     /// <returns>The time in UTC. Null if there is none.</returns>
     public DateTimeOffset? GetNext(DateTimeOffset after)
     {
+        if (Quartz is not null)
+        {
+            return Quartz.GetNext(after, TimeZone);
+        }
+
         if (Interval is not var (start, length))
         {
             return _times.Min(times => times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime());
@@ -159,6 +187,7 @@ public sealed class CronRule
             Overlap = Enum.IsDefined(overlap) ? overlap : throw new ArgumentOutOfRangeException(nameof(overlap)),
             Deadline = deadline,
             Interval = Interval,
+            Quartz = Quartz,
         };
     }
 
@@ -180,18 +209,36 @@ public sealed class CronRule
             return false;
         }
 
-        if (
-            times.Length > 0
-            && Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null)
-        )
-        {
-            error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
-            return false;
-        }
-
         rule = new CronRule(expression, times, zone, timeZoneName);
         error = null;
         return true;
+    }
+
+    private static bool TryCreateQuartz(
+        string expression,
+        string timeZoneName,
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? error
+    )
+    {
+        rule = null;
+        if (!TryCreate(expression, [], timeZoneName, zone, out CronRule? empty, out error))
+        {
+            return false;
+        }
+
+        try
+        {
+            var quartz = new QuartzCron(SplitFields(expression.ToUpperInvariant()));
+            rule = new CronRule(expression, [], empty.TimeZone, timeZoneName) { Quartz = quartz };
+            return true;
+        }
+        catch (FormatException e)
+        {
+            error = $"\"{expression}\" is not a supported Quartz cron expression: {e.Message}";
+            return false;
+        }
     }
 
     private static bool TryCreateInterval(
@@ -228,7 +275,8 @@ public sealed class CronRule
 
     private static string[] SplitFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
-    private static CronExpression[]? ToTimes(string expression)
+    // Returns null if the expression is invalid, and an empty array if it never fires.
+    private static CronExpression[]? ToTimes(string expression, CronDialect dialect = CronDialect.Unix)
     {
         // The parser calls itself for each value of a list. Without the limit, a long expression could end the program.
         if (string.IsNullOrWhiteSpace(expression) || expression.Length > MaxExpressionLength)
@@ -240,11 +288,14 @@ public sealed class CronRule
         {
             // The library needs both the day and the weekday. In a crontab, one of them is enough: see crontab(5).
             string[] fields = SplitFields(expression);
-            string[] parts = fields is [.. var time, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
-                ? [$"{string.Join(' ', time)} {day} {month} *", $"{string.Join(' ', time)} * {month} {weekday}"]
-                : [expression];
+            string[] parts =
+                dialect == CronDialect.Unix
+                && fields is [.. var time, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
+                    ? [$"{string.Join(' ', time)} {day} {month} *", $"{string.Join(' ', time)} * {month} {weekday}"]
+                    : [expression];
             CronFormat format = fields.Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard;
-            return Array.ConvertAll(parts, part => CronExpression.Parse(part, format));
+            CronExpression[] parsed = Array.ConvertAll(parts, part => CronExpression.Parse(part, format));
+            return Array.FindAll(parsed, static times => times.GetNextOccurrence(LastDecades) is not null);
         }
         catch (Exception)
         {

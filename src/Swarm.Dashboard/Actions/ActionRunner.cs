@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
-using Swarm.Jobs;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -20,7 +19,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 {
     private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
 
-    private readonly WorkActions _work = new(client.Work, client.JobHistory);
+    private readonly WorkActions _work = new(client);
     private readonly SandboxActions _sandboxes = new(client.Sandboxes);
 
     /// <summary>Gets the effects of an action. Changes nothing.</summary>
@@ -37,8 +36,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         if (await PlanWorkAsync(request, cancellationToken) is { } work)
         {
             RequireVersion(request, work.Preview);
-            await work.ExecuteAsync(cancellationToken);
-            return new ActionResult(work.Result);
+            return new ActionResult(await work.ExecuteAsync(cancellationToken));
         }
 
         PlannedAction plan = await PlanAsync(request, cancellationToken);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api.Ext;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
@@ -9,10 +10,8 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Plans the actions of queues, keyed work, leader-only work and locks. Thread-safe.</summary>
-/// <param name="client">Calls the leader.</param>
-/// <param name="history">Finds schedules, and the jobs of a cause.</param>
-internal sealed class WorkActions(WorkOperations client, JobHistoryOperations history)
+/// <summary>Plans the actions of jobs, queues, keyed work, leader-only work and locks. Thread-safe.</summary>
+internal sealed class WorkActions(SwarmClient client)
 {
     /// <summary>Plans an action. Changes nothing.</summary>
     /// <returns>The plan. Null if this is no action of work.</returns>
@@ -21,13 +20,15 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     {
         return request.Kind switch
         {
-            "pauseQueue" => Pause(await GetQueueAsync()),
-            "resumeQueue" => Resume(await GetQueueAsync()),
+            "pauseQueue" => await SetQueuePauseAsync(request.Id ?? "", isPaused: true, cancellationToken),
+            "resumeQueue" => await SetQueuePauseAsync(request.Id ?? "", isPaused: false, cancellationToken),
+            "pauseKind" => Pause(await GetKindAsync()),
+            "resumeKind" => Resume(await GetKindAsync()),
             "triggerSchedule" => await TriggerAsync(await GetScheduleAsync(), cancellationToken),
             "pauseSchedule" => Pause(await GetScheduleAsync()),
             "resumeSchedule" => Resume(await GetScheduleAsync()),
-            "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetQueueAsync(), request, cancellationToken)),
-            "deleteJobs" or "deleteFailed" => DeleteJobs(await SelectAsync(await GetQueueAsync(), request, cancellationToken)),
+            "retryJobs" or "retryFailed" => RetryJobs(await SelectAsync(await GetKindAsync(), request, cancellationToken)),
+            "deleteJobs" or "deleteFailed" => DeleteJobs(await SelectAsync(await GetKindAsync(), request, cancellationToken)),
             "retry" => Retry(await GetClaimAsync()),
             "cancel" => Cancel(await GetClaimAsync()),
             "delete" => Delete(await GetClaimAsync()),
@@ -36,14 +37,17 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         };
 
         // The JSON can contain null for each text.
-        Task<Claim> GetClaimAsync() => client.GetClaimAsync(request.Id ?? "", request.Key ?? "", cancellationToken);
+        Task<Claim> GetClaimAsync() =>
+            JobId.TryParse(request.Id, out string? kind, out string? key)
+                ? client.Work.GetClaimAsync(ClaimIds.OfWork(WorkKind.Job, kind), key, cancellationToken)
+                : client.Work.GetClaimAsync(request.Id ?? "", request.Key ?? "", cancellationToken);
 
-        Task<JobSchedule> GetScheduleAsync() => history.GetScheduleAsync(request.Id ?? "", cancellationToken);
+        Task<JobSchedule> GetScheduleAsync() => client.ReadScheduleAsync(request.Id ?? "", cancellationToken);
 
-        async Task<WorkSummary> GetQueueAsync()
+        async Task<WorkSummary> GetKindAsync()
         {
-            WorkSummary work = await client.ResolveAsync(request.Id ?? "", cancellationToken);
-            Require(work.Kind == WorkKind.Job, $"{ClaimIds.Describe(work.Id)} has no jobs. Select a queue");
+            WorkSummary work = await client.Work.ResolveAsync(request.Id ?? "", cancellationToken);
+            Require(work.Kind == WorkKind.Job, $"{ClaimIds.Describe(work.Id)} has no jobs. Select a job kind");
             return work;
         }
     }
@@ -60,33 +64,62 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         Require(condition, $"you cannot {verb} {ClaimIds.Describe(claim)}. Its state is '{Texts.Of(claim.State)}'");
 
     // The numbers of a busy queue change all the time. With them in the version, nobody could confirm an action.
-    private static ActionPreview Preview(WorkSummary queue, string title, string button, string effect, params string[] warnings) =>
-        new(title, button, [effect], warnings, [], queue.IsPaused ? "paused" : "active");
+    private static ActionPreview Preview(WorkSummary kind, string title, string button, string effect, params string[] warnings) =>
+        new(title, button, [effect], warnings, [], kind.IsPaused ? "paused" : "active");
 
     private static ActionPreview Preview(Claim claim, string verb, string button, string effect, params string[] warnings) =>
         new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken} {claim.Position}");
 
-    private static string[] FindObstacles(WorkSummary queue) =>
-        queue switch
+    private static string[] FindObstacles(WorkSummary kind) =>
+        kind switch
         {
-            { Hosts: 0 } => ["Nothing starts until a host has this queue."],
-            { IsPaused: true } => ["Nothing starts until you resume this queue."],
+            { Hosts: 0 } => ["Nothing starts until a host has this job kind."],
+            { IsPaused: true } => ["Nothing starts until you resume this job kind."],
+            { IsQueuePaused: true } => [$"Nothing starts until you resume the queue {kind.Queue}."],
             _ => [],
         };
 
-    private WorkPlan Pause(WorkSummary queue)
+    // The target can change between the preview's version check and the command.
+    private static WorkPlan Plan(ActionPreview preview, Func<string, CancellationToken, Task<JobChangeOutcome>> change, string id, string done) =>
+        new(preview, async cancel =>
+            (await change(id, cancel)) switch
+            {
+                JobChangeOutcome.Changed => done,
+                JobChangeOutcome.NotFound => throw new SwarmException(SwarmErrorCode.NotFound, $"'{id}' no longer exists"),
+                _ => $"Nothing changed: the action does not apply to '{id}' in its current state.",
+            }
+        );
+
+    private static string GetId(Claim job) => JobId.Create(ClaimIds.GetName(job.Work), job.Key);
+
+    private async Task<WorkPlan> SetQueuePauseAsync(string queue, bool isPaused, CancellationToken cancellationToken)
     {
-        Require(!queue.IsPaused, $"{queue.Name} is already paused");
-        ActionPreview preview = Preview(queue, $"Pause {queue.Name}?", "Pause", "Running jobs continue. All others wait.");
-        return new WorkPlan(preview, cancel => client.PauseAsync(queue.Id, cancel), $"{queue.Name} is paused.");
+        IReadOnlyList<WorkSummary> all = await client.Work.ListAsync(cancellationToken);
+        WorkSummary[] kinds = [.. all.Where(work => queue.Length > 0 && work.Queue == queue)];
+        Require(kinds.Length > 0, $"the queue '{ForeignText.Clean(queue)}' does not exist");
+        Require(kinds.Any(kind => kind.IsQueuePaused != isPaused), $"the queue {queue} is {(isPaused ? "already" : "not")} paused");
+        string verb = isPaused ? "Pause" : "Resume";
+        string effect = isPaused ? "Running jobs continue. All others wait." : "Waiting jobs can start, unless their kind is paused.";
+        string[] effects = [$"Affects {Words.Count(kinds.Length, "job kind")}.", effect];
+        var preview = new ActionPreview($"{verb} the queue {queue}?", verb, effects, [], [], isPaused ? "active" : "paused");
+        return isPaused
+            ? new WorkPlan(preview, cancel => client.Jobs.PauseQueueAsync(queue, cancel), $"Paused the queue {queue}.")
+            : new WorkPlan(preview, cancel => client.Jobs.ResumeQueueAsync(queue, cancel), $"Resumed the queue {queue}.");
     }
 
-    private WorkPlan Resume(WorkSummary queue)
+    private WorkPlan Pause(WorkSummary kind)
     {
-        Require(queue.IsPaused, $"{queue.Name} is not paused");
-        string effect = $"{Words.Count(queue.Waiting, "waiting job")} can start.";
-        ActionPreview preview = Preview(queue, $"Resume {queue.Name}?", "Resume", effect, FindObstacles(queue with { IsPaused = false }));
-        return new WorkPlan(preview, cancel => client.ResumeAsync(queue.Id, cancel), $"{queue.Name} is no longer paused.");
+        Require(!kind.IsPaused, $"{kind.Name} is already paused");
+        ActionPreview preview = Preview(kind, $"Pause {kind.Name}?", "Pause", "Running jobs continue. All others wait.");
+        return new WorkPlan(preview, cancel => client.Jobs.PauseKindAsync(kind.Name, cancel), $"{kind.Name} is paused.");
+    }
+
+    private WorkPlan Resume(WorkSummary kind)
+    {
+        Require(kind.IsPaused, $"{kind.Name} is not paused");
+        string effect = $"{Words.Count(kind.Waiting, "waiting job")} can start.";
+        ActionPreview preview = Preview(kind, $"Resume {kind.Name}?", "Resume", effect, FindObstacles(kind with { IsPaused = false }));
+        return new WorkPlan(preview, cancel => client.Jobs.ResumeKindAsync(kind.Name, cancel), $"{kind.Name} is no longer paused.");
     }
 
     private static ActionPreview Preview(JobSchedule schedule, string title, string button, string effect, params string[] warnings) =>
@@ -94,11 +127,11 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
 
     private async Task<WorkPlan> TriggerAsync(JobSchedule schedule, CancellationToken cancellationToken)
     {
-        string[] obstacles = FindObstacles(await client.ResolveAsync(schedule.Work, cancellationToken));
+        string[] obstacles = FindObstacles(await client.Work.ResolveAsync(schedule.Work, cancellationToken));
         bool waits = schedule.Rule.Overlap != ScheduleRule.Types.Overlap.Allow;
         string effect = waits ? "Adds one run. It starts after the earlier runs have ended." : "Adds one run.";
         ActionPreview preview = Preview(schedule, $"Run {schedule.Id} now?", "Run now", effect, obstacles);
-        return new WorkPlan(preview, cancel => client.TriggerScheduleAsync(schedule.Id, cancel), $"Requested a run of {schedule.Id}.");
+        return new WorkPlan(preview, cancel => client.Schedules.TriggerAsync(schedule.Id, cancel), $"Requested a run of {schedule.Id}.");
     }
 
     private WorkPlan Pause(JobSchedule schedule)
@@ -110,25 +143,25 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
             "Pause",
             "Its planned times are skipped. Jobs that it has added continue."
         );
-        return new WorkPlan(preview, cancel => client.PauseScheduleAsync(schedule.Id, cancel), $"{schedule.Id} is paused.");
+        return Plan(preview, client.Schedules.PauseAsync, schedule.Id, $"{schedule.Id} is paused.");
     }
 
     private WorkPlan Resume(JobSchedule schedule)
     {
         Require(schedule.IsPaused, $"{schedule.Id} is not paused");
         ActionPreview preview = Preview(schedule, $"Resume {schedule.Id}?", "Resume", "Its next planned time adds a job.");
-        return new WorkPlan(preview, cancel => client.ResumeScheduleAsync(schedule.Id, cancel), $"{schedule.Id} is no longer paused.");
+        return Plan(preview, client.Schedules.ResumeAsync, schedule.Id, $"{schedule.Id} is no longer paused.");
     }
 
     // A queue can fail all the time. So the version is the time of the newest failure in the preview, and later failures are not selected.
-    private async Task<Selection> SelectAsync(WorkSummary queue, ActionRequest request, CancellationToken cancellationToken)
+    private async Task<Selection> SelectAsync(WorkSummary kind, ActionRequest request, CancellationToken cancellationToken)
     {
         bool selectsAll = request.Kind is "retryFailed" or "deleteFailed";
         bool isRetrying = request.IsRetrying && !selectsAll;
         HashSet<string>? keys = request.Keys is null || selectsAll ? null : [.. request.Keys];
         var list = new ListJobsRequest
         {
-            Work = queue.Id,
+            Work = kind.Id,
             List = isRetrying ? ListJobsRequest.Types.List.Retrying : ListJobsRequest.Types.List.Failed,
             Cause = selectsAll ? 0 : ClaimRows.ParseCause(request.Cause),
             UntilMs = long.TryParse(request.Version, NumberStyles.None, CultureInfo.InvariantCulture, out long until) ? until : 0,
@@ -139,16 +172,16 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         List<(long Position, long SinceMs, string Id)> jobs = [];
         do
         {
-            ListJobsResponse page = await history.ListJobsAsync(list, cancellationToken);
+            ListJobsResponse page = await client.ReadHistoryAsync((api, call) => api.ListJobsAsync(list, call), cancellationToken);
             jobs.AddRange(
-                page.Jobs.Where(job => keys?.Contains(job.Key) != false).Select(static job => (job.Position, job.SinceMs, job.Key))
+                page.Jobs.Where(job => keys?.Contains(job.Key) != false).Select(static job => (job.Position, job.SinceMs, GetId(job)))
             );
             list.PageToken = page.NextPageToken;
         } while (list.PageToken.Length > 0 && jobs.Count != keys?.Count);
 
-        Require(jobs.Count > 0, $"{queue.Name} has no such {(isRetrying ? "retrying" : "failed")} jobs any more");
+        Require(jobs.Count > 0, $"{kind.Name} has no such {(isRetrying ? "retrying" : "failed")} jobs any more");
         string version = (until > 0 ? until : jobs.Max(static job => job.SinceMs) + 1).ToString(CultureInfo.InvariantCulture);
-        return new Selection(queue, isRetrying, [.. jobs.OrderBy(static job => job.Position).Select(static job => job.Id)], version);
+        return new Selection(kind, isRetrying, [.. jobs.OrderBy(static job => job.Position).Select(static job => job.Id)], version);
     }
 
     private WorkPlan RetryJobs(Selection jobs)
@@ -156,14 +189,14 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         string count = Words.Count(jobs.Ids.Count, "job");
         string effect = jobs.IsRetrying ? $"Ends the delay of {count}." : $"Adds {count} to the end of the queue, with all their retries.";
         var preview = new ActionPreview(
-            $"Retry {count} of {jobs.Queue.Name}?",
+            $"Retry {count} of {jobs.Kind.Name}?",
             "Retry",
             [effect],
-            FindObstacles(jobs.Queue),
+            FindObstacles(jobs.Kind),
             [],
             jobs.Version
         );
-        return new WorkPlan(preview, cancel => client.RetryJobsAsync(jobs.Queue.Id, jobs.Ids, cancel), $"Retried {count}.");
+        return new WorkPlan(preview, async cancel => $"Retried {Words.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}.");
     }
 
     private WorkPlan DeleteJobs(Selection jobs)
@@ -171,14 +204,16 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         Require(!jobs.IsRetrying, "these jobs have not failed for good. Cancel each of them");
         string count = Words.Count(jobs.Ids.Count, "failed job");
         var preview = new ActionPreview(
-            $"Delete {count} of {jobs.Queue.Name}?",
+            $"Delete {count} of {jobs.Kind.Name}?",
             "Delete",
-            [$"Deletes {count} with their arguments. Jobs that follow them are cancelled."],
+            [$"Deletes {count} with their arguments. Jobs that follow them are canceled."],
             ["You cannot retry them later."],
             [],
             jobs.Version
         );
-        return new WorkPlan(preview, cancel => client.DeleteFailedJobsAsync(jobs.Queue.Id, jobs.Ids, cancel), $"Deleted {count}.");
+        return new WorkPlan(preview, async cancel =>
+            $"Deleted {Words.Count(await client.Jobs.DeleteFailedAsync(jobs.Ids, cancel), "failed job")}."
+        );
     }
 
     private WorkPlan Retry(Claim claim)
@@ -191,7 +226,10 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         }
 
         ActionPreview preview = Preview(claim, "Retry", "Retry", effect);
-        return new WorkPlan(preview, cancel => client.RetryAsync(claim.Work, claim.Key, cancel), $"Retried {ClaimIds.Describe(claim)}.");
+        string done = $"Retried {ClaimIds.Describe(claim)}.";
+        return claim.Job is null
+            ? new WorkPlan(preview, cancel => client.Work.RetryAsync(claim.Work, claim.Key, cancel), done)
+            : Plan(preview, client.Jobs.RetryAsync, GetId(claim), done);
     }
 
     private WorkPlan Cancel(Claim claim)
@@ -204,21 +242,23 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
             kind == WorkKind.Keyed
                 ? Preview(claim, "Remove", "Remove the key", effect, "Its checkpoint is deleted.")
                 : Preview(claim, "Cancel", "Cancel the job", effect);
-        string done = kind == WorkKind.Keyed ? "Removed" : "Cancelled";
-        return new WorkPlan(preview, cancel => client.CancelAsync(claim.Work, claim.Key, cancel), $"{done} {ClaimIds.Describe(claim)}.");
+        string target = ClaimIds.Describe(claim);
+        return kind == WorkKind.Keyed
+            ? new WorkPlan(preview, cancel => client.Work.RemoveKeyAsync(claim.Work, claim.Key, cancel), $"Removed {target}.")
+            : Plan(preview, client.Jobs.CancelAsync, GetId(claim), $"Canceled {target}.");
     }
 
     private WorkPlan Delete(Claim claim)
     {
         Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "you can delete only jobs");
         Require(claim.State != State.Running, claim, "delete");
-        string continuations = claim.Job is { HasFollowers: true } ? " Jobs that follow it are cancelled." : "";
+        string continuations = claim.Job is { HasFollowers: true } ? " Jobs that follow it are canceled." : "";
         string effect =
             claim.State == State.Succeeded
                 ? "Frees its id. The history keeps its attempts, and can keep its arguments and its result."
                 : $"Deletes the job with its arguments. The history keeps its attempts.{continuations}";
         ActionPreview preview = Preview(claim, "Delete", "Delete", effect, "You cannot retry it later.");
-        return new WorkPlan(preview, cancel => client.DeleteAsync(claim.Work, claim.Key, cancel), $"Deleted {ClaimIds.Describe(claim)}.");
+        return Plan(preview, client.Jobs.DeleteAsync, GetId(claim), $"Deleted {ClaimIds.Describe(claim)}.");
     }
 
     private WorkPlan Revoke(Claim claim)
@@ -233,13 +273,21 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
             _ => "It starts again, if possible on another host.",
         };
         ActionPreview preview = Preview(claim, "Revoke", "Revoke", $"Takes it from its host at once. {next}", Warning);
-        return new WorkPlan(preview, cancel => client.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
+        return new WorkPlan(preview, cancel => client.Work.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
     }
 
-    private sealed record Selection(WorkSummary Queue, bool IsRetrying, IReadOnlyList<string> Ids, string Version);
+    private sealed record Selection(WorkSummary Kind, bool IsRetrying, IReadOnlyList<string> Ids, string Version);
 }
 
 /// <summary>An action on work or on a sandbox, with its preview. Immutable.</summary>
-/// <param name="ExecuteAsync">Makes the change.</param>
-/// <param name="Result">The text after the change.</param>
-internal sealed record WorkPlan(ActionPreview Preview, Func<CancellationToken, Task> ExecuteAsync, string Result);
+/// <param name="Preview">What the user confirms.</param>
+/// <param name="ExecuteAsync">Makes the change, and returns a message that describes its outcome.</param>
+internal sealed record WorkPlan(ActionPreview Preview, Func<CancellationToken, Task<string>> ExecuteAsync)
+{
+    public WorkPlan(ActionPreview preview, Func<CancellationToken, Task> execute, string result)
+        : this(preview, async cancel =>
+        {
+            await execute(cancel);
+            return result;
+        }) { }
+}

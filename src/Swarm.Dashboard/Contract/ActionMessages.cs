@@ -31,12 +31,13 @@ internal sealed record ErrorBody(string Error);
 /// <param name="Kind">
 /// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c>, <c>restart</c> or <c>promoteCanaries</c>.
 /// For a node: <c>drain</c>, <c>pause</c>, <c>activate</c>, <c>promote</c> or <c>demote</c>.
-/// For a queue: <c>pauseQueue</c>, <c>resumeQueue</c>, <c>retryFailed</c>, <c>deleteFailed</c>, <c>retryJobs</c> or <c>deleteJobs</c>.
+/// For a queue: <c>pauseQueue</c> or <c>resumeQueue</c>.
+/// For a job kind: <c>pauseKind</c>, <c>resumeKind</c>, <c>retryFailed</c>, <c>deleteFailed</c>, <c>retryJobs</c> or <c>deleteJobs</c>.
 /// For a schedule: <c>triggerSchedule</c>, <c>pauseSchedule</c> or <c>resumeSchedule</c>.
 /// For a claim: <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
 /// For a run or a sandbox: <c>removeSandbox</c>. For a warm pool: <c>removePool</c>.
 /// </param>
-/// <param name="Id">The id of the service, node, work, schedule, run, sandbox or pool.</param>
+/// <param name="Id">The id of the service, node, work, job, schedule, run, sandbox or pool, or the queue name.</param>
 internal sealed record ActionRequest(string Kind = "", string Id = "")
 {
     /// <summary>Gets the new number of tasks, for <c>scale</c>.</summary>
@@ -50,7 +51,7 @@ internal sealed record ActionRequest(string Kind = "", string Id = "")
     /// <summary>Gets <see cref="ClaimRow.Key"/>, for the actions of a claim.</summary>
     public string? Key { get; init; }
 
-    /// <summary>Gets the ids of the jobs, for <c>retryJobs</c> and <c>deleteJobs</c>.</summary>
+    /// <summary>Gets the unique keys of the jobs, for <c>retryJobs</c> and <c>deleteJobs</c>.</summary>
     public IReadOnlyList<string>? Keys { get; init; }
 
     /// <summary>Gets <see cref="CauseRow.Cause"/>, instead of <see cref="Keys"/>.</summary>

@@ -19,7 +19,7 @@ namespace Swarm.Dashboard.Contract;
 [JsonSerializable(typeof(WorkDetails))]
 [JsonSerializable(typeof(SandboxPage))]
 [JsonSerializable(typeof(Features))]
-[JsonSerializable(typeof(QueueReport))]
+[JsonSerializable(typeof(KindReport))]
 [JsonSerializable(typeof(ListPage<CauseRow>))]
 [JsonSerializable(typeof(ListPage<ClaimRow>))]
 [JsonSerializable(typeof(ListPage<ScheduleRow>))]

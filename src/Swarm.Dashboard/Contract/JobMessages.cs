@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>What a cluster has, so that the page shows only these tabs. The last three are set only beside queues or keys.</summary>
-/// <param name="Queues">It has a queue.</param>
-/// <param name="Schedules">A queue has a schedule.</param>
+/// <summary>What a cluster has, so that the page shows only these tabs. The last three are set only beside job kinds or keys.</summary>
+/// <param name="Queues">It has a job kind.</param>
+/// <param name="Schedules">A job kind has a schedule.</param>
 /// <param name="Keys">It has keyed work, leader-only work or locks.</param>
 /// <param name="Networks">It has a network of a user.</param>
 /// <param name="Secrets">It has a secret or a config.</param>
 /// <param name="Volumes">It has a volume.</param>
 internal sealed record Features(bool Queues, bool Schedules, bool Keys, bool Networks, bool Secrets, bool Volumes);
 
-/// <summary>The numbers of one queue or of all queues.</summary>
+/// <summary>The numbers of one job kind or of all job kinds.</summary>
 /// <param name="Now">The time of the leader.</param>
 /// <param name="StepMs">The length of a period: a minute or an hour.</param>
 /// <param name="From">The start of the requested time.</param>
 /// <param name="Periods">The periods that the history has, the oldest first. Earlier ones are not known.</param>
-/// <param name="Queues">The sums of each queue.</param>
-/// <param name="Partitions">For one queue: the ten partitions with the most waiting jobs.</param>
+/// <param name="Kinds">The sums of each job kind.</param>
+/// <param name="Partitions">For one job kind: the ten partitions with the most waiting jobs.</param>
 /// <param name="NextSchedules">The ten schedules that are due next.</param>
-internal sealed record QueueReport(
+internal sealed record KindReport(
     DateTimeOffset Now,
     long StepMs,
     DateTimeOffset From,
     IReadOnlyList<PeriodRow> Periods,
-    IReadOnlyList<QueueRow> Queues,
+    IReadOnlyList<KindRow> Kinds,
     IReadOnlyList<PartitionRow> Partitions,
     IReadOnlyList<ScheduleRow> NextSchedules
 );
@@ -50,12 +50,12 @@ internal sealed record PeriodRow(
     long MaxDurationMs
 );
 
-/// <summary>The sums of a queue.</summary>
+/// <summary>The sums of a job kind.</summary>
 /// <param name="Id">The id of its work.</param>
 /// <param name="Total">The sum of its known periods, from the start of the first one.</param>
 /// <param name="Oldest">The time since which its oldest waiting job is due. Null if no job is due.</param>
 /// <param name="Retrying">The number of waiting jobs that have failed an attempt.</param>
-internal sealed record QueueRow(string Id, PeriodRow Total, DateTimeOffset? Oldest, long Retrying);
+internal sealed record KindRow(string Id, PeriodRow Total, DateTimeOffset? Oldest, long Retrying);
 
 /// <summary>The waiting jobs of a partition.</summary>
 internal sealed record PartitionRow(string Id, long Waiting);
@@ -64,8 +64,8 @@ internal sealed record PartitionRow(string Id, long Waiting);
 /// <param name="Next">The value of <c>page</c> for the next rows. Null if there are none.</param>
 internal sealed record ListPage<T>(IReadOnlyList<T> Rows, string? Next);
 
-/// <summary>Jobs of a queue whose errors differ only in their values.</summary>
-/// <param name="Work">The id of the queue.</param>
+/// <summary>Jobs of a job kind whose errors differ only in their values.</summary>
+/// <param name="Work">The id of the job kind.</param>
 /// <param name="Cause">Selects these jobs in lists and actions.</param>
 /// <param name="IsRetrying">True if they wait for a retry. Otherwise they have failed for good.</param>
 /// <param name="Count">Their number.</param>
@@ -121,13 +121,15 @@ internal sealed record RunRow(string Key, string Outcome)
 }
 
 /// <summary>All that is known about a job.</summary>
-/// <param name="IsStored">True if the queue still has it. Otherwise only the history has it.</param>
+/// <param name="IsStored">True if it is still stored. Otherwise only the history has it.</param>
 /// <param name="Runs">Its last attempts, the newest first.</param>
 /// <param name="Data">Its data. Null if it is not known, or the viewer may not read it.</param>
 internal sealed record JobPage(ClaimRow Job, bool IsStored, IReadOnlyList<RunRow> Runs, JobData? Data)
 {
     /// <summary>Gets the text of its result. The same rules apply as for <see cref="Data"/>.</summary>
     public string? Result { get; init; }
+
+    public string? Queue { get; init; }
 
     public string? Group { get; init; }
 
@@ -154,7 +156,7 @@ internal sealed record JobData(string Arguments, IReadOnlyDictionary<string, str
 internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Cancelled, bool IsClosed);
 
 /// <summary>A schedule of jobs.</summary>
-/// <param name="Work">The id of its queue.</param>
+/// <param name="Work">The id of its job kind.</param>
 /// <param name="Expression">The cron expression or the interval.</param>
 /// <param name="TimeZone">The time zone of the expression.</param>
 /// <param name="Runs">Its last jobs that have ended, the newest first.</param>
@@ -171,6 +173,12 @@ internal sealed record ScheduleRow(
     public DateTimeOffset? Next { get; init; }
 
     public bool IsPaused { get; init; }
+
+    /// <summary>Gets the cron dialect: "unix", "hangfire" or "quartz".</summary>
+    public string? Dialect { get; init; }
+
+    /// <summary>Gets whether the expression has no future occurrence.</summary>
+    public bool NeverFires { get; init; }
 
     /// <summary>Gets whether the code has it. Otherwise it was set at run time.</summary>
     public bool IsDeclared { get; init; }

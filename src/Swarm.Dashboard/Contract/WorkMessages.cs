@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>One queue, one kind of keyed or leader-only work, or all locks.</summary>
+/// <summary>One job kind, one kind of keyed or leader-only work, or all locks.</summary>
 /// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
-/// <param name="Kind">The kind: <c>queue</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
+/// <param name="Kind">The kind: <c>job</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
 /// <param name="Name">The name. Work of another kind can have the same name.</param>
 /// <param name="Hosts">The number of running hosts that have the code.</param>
 /// <param name="Waiting">The number of claims that wait.</param>
 /// <param name="Running">The number of claims that have a holder.</param>
 /// <param name="Failed">The number of jobs whose last attempt has failed.</param>
-/// <param name="IsPaused">True if no job starts.</param>
+/// <param name="IsPaused">True if the job kind itself is paused.</param>
 internal sealed record WorkRow(string Id, string Kind, string Name, long Hosts, long Waiting, long Running, long Failed, bool IsPaused)
 {
+    /// <summary>Gets the job kind's queue. Null for other work, and until a host has offered the kind.</summary>
+    public string? Queue { get; init; }
+
+    public bool IsQueuePaused { get; init; }
+
     /// <summary>Gets the text that says that the work is almost full, or cannot continue. Null if all is well.</summary>
     public string? Problem { get; init; }
 

@@ -8,7 +8,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Reads queues, keyed work, leader-only work and locks for one viewer. Thread-safe.</summary>
+/// <summary>Reads job kinds, keyed work, leader-only work and locks for one viewer. Thread-safe.</summary>
 /// <param name="client">Calls the leader.</param>
 /// <param name="privacy">What the viewer may see.</param>
 internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
@@ -47,6 +47,8 @@ internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
     {
         return new WorkRow(work.Id, Texts.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, work.Failed, work.IsPaused)
         {
+            Queue = Texts.OrNull(work.Queue),
+            IsQueuePaused = work.IsQueuePaused,
             Problem = Texts.OrNull(work.Problem),
             Schedules = work.Schedules,
             ScheduleProblem = privacy.ScheduleProblem(work.ScheduleProblem),

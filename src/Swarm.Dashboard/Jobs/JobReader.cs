@@ -2,6 +2,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api.Ext;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Http;
@@ -17,16 +18,16 @@ namespace Swarm.Dashboard.Jobs;
 /// <param name="client">Calls the leader.</param>
 /// <param name="privacy">What the viewer may see.</param>
 /// <param name="traceUrl">As in the options.</param>
-internal sealed class JobReader(HttpContext http, JobHistoryOperations client, JobPrivacy privacy, string? traceUrl)
+internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy privacy, string? traceUrl)
 {
     private const int PageSize = 50;
     private const int MaxOffset = 10_000;
 
-    private string Work => http.GetText("work");
+    private string Work => ToWork(http.GetText("work"));
 
     private CancellationToken Cancel => http.RequestAborted;
 
-    public async Task<QueueReport> ReadReportAsync()
+    public async Task<KindReport> ReadReportAsync()
     {
         (int periods, bool byHour) = http.GetText("range") switch
         {
@@ -35,15 +36,16 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
             "month" => (30 * 24, true),
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "'range' must be hour, day or month"),
         };
-        JobReport report = await client.GetReportAsync(Work, periods, byHour, Cancel);
+        var request = new GetJobReportRequest { Work = Work, Periods = (uint)periods, ByHour = byHour };
+        JobReport report = await client.ReadHistoryAsync((api, call) => api.GetReportAsync(request, call), Cancel);
         long step = byHour ? TimeSpan.MillisecondsPerHour : TimeSpan.MillisecondsPerMinute;
-        return new QueueReport(
+        return new KindReport(
             ToTime(report.NowMs),
             step,
             ToTime(report.NowMs - (report.NowMs % step) - ((periods - 1) * step)),
             [.. report.Periods.Select(static period => CreateRow(period, period.StartMs))],
             [
-                .. report.Queues.Select(static q => new QueueRow(
+                .. report.Queues.Select(static q => new KindRow(
                     q.Work,
                     CreateRow(q.Total, q.KnownSinceMs),
                     ClaimRows.ToTime(q.OldestMs),
@@ -58,7 +60,8 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
     public async Task<ListPage<CauseRow>> ListCausesAsync()
     {
         int offset = (int)http.GetNumber("page", max: MaxOffset);
-        ListJobCausesResponse response = await client.ListCausesAsync(Work, offset, PageSize, Cancel);
+        var request = new ListJobCausesRequest { Work = Work, Offset = (uint)offset, Limit = PageSize };
+        ListJobCausesResponse response = await client.ReadHistoryAsync((api, call) => api.ListCausesAsync(request, call), Cancel);
         IEnumerable<CauseRow> rows = response.Causes.Select(cause => new CauseRow(
             cause.Work,
             ClaimRows.FormatCause(cause.Id),
@@ -101,16 +104,17 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
             );
         }
 
-        ListJobsResponse response = await client.ListJobsAsync(request, Cancel);
+        ListJobsResponse response = await client.ReadHistoryAsync((api, call) => api.ListJobsAsync(request, call), Cancel);
         return new([.. response.Jobs.Select(job => ClaimRows.Create(job, privacy))], Texts.OrNull(response.NextPageToken));
     }
 
     public async Task<JobPage> ReadJobAsync()
     {
-        JobDetails details = await client.GetJobAsync(Work, http.GetText("key"), http.GetNumber("added"), Cancel);
+        var request = new GetJobRequest { Work = Work, Key = http.GetText("key"), AddedMs = http.GetNumber("added") };
+        JobDetails details = await client.ReadHistoryAsync((api, call) => api.GetJobAsync(request, call), Cancel);
         JobRecord job = details.Job.Job;
-        JobBatch.Types.Counts? ended = job.BatchCounts ?? details.Batch?.Ended;
-        JobBatch? open = job.BatchCounts is null ? details.Batch : null;
+        BatchRecord.Types.Counts? ended = job.BatchCounts ?? details.Batch?.Ended;
+        BatchRecord? open = job.BatchCounts is null ? details.Batch : null;
         return new JobPage(
             ClaimRows.Create(details.Job, privacy),
             details.IsStored,
@@ -118,6 +122,7 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
             details.HasData && privacy.CanRead ? ReadData(job) : null
         )
         {
+            Queue = Texts.OrNull(details.Job.Explanation.Queue),
             Result = privacy.Data(job.Result),
             Group = job.Planned is null ? Texts.OrNull(job.Group) : null,
             Priority = job.Priority,
@@ -132,7 +137,7 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
 
     public async Task<ListPage<ScheduleRow>> ListSchedulesAsync()
     {
-        IReadOnlyList<JobSchedule> all = await client.ListSchedulesAsync(
+        IReadOnlyList<JobSchedule> all = await client.ReadSchedulesAsync(
             http.GetText("prefix"),
             http.GetText("page"),
             PageSize + 1,
@@ -141,20 +146,24 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
         return new([.. all.Take(PageSize).Select(CreateRow)], all.Count > PageSize ? all[PageSize - 1].Id : null);
     }
 
-    public async Task<ScheduleRow> ReadScheduleAsync() => CreateRow(await client.GetScheduleAsync(http.GetText("id"), Cancel));
+    public async Task<ScheduleRow> ReadScheduleAsync() => CreateRow(await client.ReadScheduleAsync(http.GetText("id"), Cancel));
 
-    public async Task<IReadOnlyList<MatchRow>> FindAsync() =>
-        [
-            .. (await client.FindAsync(http.GetText("text"), Cancel)).Select(static match => new MatchRow(
-                Texts.OrNull(match.Work),
-                match.Id
-            )),
-        ];
+    public async Task<IReadOnlyList<MatchRow>> FindAsync()
+    {
+        var request = new ListMatchesRequest { Text = http.GetText("text") };
+        if (await client.Jobs.FindAsync(request.Text, Cancel) is { } job)
+        {
+            return [new MatchRow(ToWork(job.Kind), job.UniqueKey)];
+        }
+
+        ListMatchesResponse response = await client.ReadHistoryAsync((api, call) => api.ListMatchesAsync(request, call), Cancel);
+        return [.. response.Matches.Select(static match => new MatchRow(Texts.OrNull(match.Work), match.Id))];
+    }
 
     public async Task<IReadOnlyList<HostRow>> ListHostsAsync() =>
         [
-            .. (await client.ListHostsAsync(Cancel))
-                .Where(static host => !host.Lease.IsReplaced)
+            .. (await client.ReadHistoryAsync(static (api, call) => api.ListHostsAsync(new ListHostsRequest(), call), Cancel))
+                .Hosts.Where(static host => !host.Lease.IsReplaced)
                 .Select(static host => new HostRow(
                     host.Lease.NodeId,
                     host.Lease switch
@@ -167,6 +176,9 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
                     host.Running
                 )),
         ];
+
+    private static string ToWork(string kind) =>
+        kind.Length == 0 || kind.Contains('/', StringComparison.Ordinal) ? kind.ToLowerInvariant() : ClaimIds.OfWork(WorkKind.Job, kind);
 
     private static DateTimeOffset ToTime(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 
@@ -217,6 +229,8 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
         {
             Next = status.Rule.Length == 0 ? null : status.Next?.ToDateTimeOffset(),
             IsPaused = schedule.IsPaused,
+            Dialect = schedule.Rule.Dialect.ToString().ToLowerInvariant(),
+            NeverFires = status is { Rule.Length: > 0, Next: null },
             IsDeclared = schedule.IsDeclared,
             Open = status.History.LastOrDefault(static time => time.Outcome == Outcome.Running)?.Times?.First?.ToDateTimeOffset(),
             Problem = privacy.ScheduleProblem(status.Problem),

@@ -3,9 +3,9 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
 using Enqueue = Swarm.Api.Ext.ClaimCommand.Types.Enqueue;
-using IfExists = Swarm.Api.Ext.ClaimCommand.Types.IfExists;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+using Uniqueness = Swarm.Api.Ext.ClaimCommand.Types.Uniqueness;
 
 namespace Swarm.Jobs;
 
@@ -40,6 +40,7 @@ internal sealed partial class ClaimCommandBatch
             RunAtMs = sent.RunAtMs,
             KeepMs = sent.KeepMs,
             AddId = sent.AddId,
+            IsKeyGenerated = sent.IsKeyGenerated,
             TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "",
         };
     }
@@ -53,21 +54,20 @@ internal sealed partial class ClaimCommandBatch
             _ => job.State,
         };
 
-    private static bool Keeps(IfExists rule, State state) =>
-        rule switch
+    private static bool Keeps(Enqueue sent, State state) =>
+        state switch
         {
-            IfExists.Keep => true,
-            IfExists.ReplaceFailed => state is State.Waiting or State.Running or State.Succeeded,
-            IfExists.KeepUntilEnded => state is State.Waiting or State.Running,
-            IfExists.KeepWhileWaiting => state is State.Waiting,
-            _ => false,
+            State.Waiting => !sent.ReplacesWaiting,
+            State.Running => sent.UniqueUntil != Uniqueness.Started,
+            State.Succeeded => sent.UniqueUntil is Uniqueness.Expired or Uniqueness.Failed,
+            _ => sent.UniqueUntil == Uniqueness.Expired,
         };
 
     private ClaimResult AddJob(ClaimCommand command, Claim? stored)
     {
         Enqueue sent = command.Enqueue;
         ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
-        ClaimErrors.Require(Enum.IsDefined(sent.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
+        ClaimErrors.Require(Enum.IsDefined(sent.UniqueUntil), "the leader does not know this value of UniqueUntil. Upgrade all managers");
         JobSpec job = ValidateJob(sent.Job);
         WorkStatus work = GetQueue(command.Work);
         bool hasReplaced = false;
@@ -82,7 +82,7 @@ internal sealed partial class ClaimCommandBatch
 
             // A deleted job stays for a moment, until its followers know of its end.
             bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
-            if (!isDeleted && Keeps(sent.IfExists, state))
+            if (!isDeleted && Keeps(sent, state))
             {
                 if (
                     state is State.Waiting or State.Running
@@ -90,7 +90,7 @@ internal sealed partial class ClaimCommandBatch
                     && stored.Job is { WaitsForBatch: false, BatchCounts: null }
                 )
                 {
-                    throw WrongState(stored, "exists, and is not the job of a batch. Use another id");
+                    throw WrongState(stored, "exists, and is not the job of a batch. Use another unique key");
                 }
 
                 if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Job.Batch)
@@ -98,7 +98,7 @@ internal sealed partial class ClaimCommandBatch
                     AddToBatch(stored, command);
                 }
 
-                return Keep(stored, state, sent.IfExists);
+                return Keep(stored, state, sent.UniqueUntil);
             }
 
             hasReplaced = state != State.Running && !isDeleted;
@@ -134,10 +134,10 @@ internal sealed partial class ClaimCommandBatch
         return GetWork(id);
     }
 
-    private ClaimResult Keep(Claim stored, State state, IfExists rule)
+    private ClaimResult Keep(Claim stored, State state, Uniqueness rule)
     {
         // This caller needs a whole attempt that begins after its call.
-        if (rule == IfExists.KeepWhileWaiting && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
+        if (rule == Uniqueness.Started && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
         {
             ClaimTransaction.ForgetAttempts(stored);
             claims.Write(stored);
@@ -161,7 +161,7 @@ internal sealed partial class ClaimCommandBatch
     {
         if (sent.After.Length + sent.Batch.Length > 0 || sent.WaitsForBatch)
         {
-            throw WrongState(stored, "has not ended, so a job with After or with a batch cannot replace it. Use another id");
+            throw WrongState(stored, "has not ended, so a job with After or with a batch cannot replace it. Use another unique key");
         }
 
         int before = stored.CalculateSize();
@@ -186,7 +186,12 @@ internal sealed partial class ClaimCommandBatch
         claim.Job.HasFollowers = ended?.Job.HasFollowers == true;
         claim.FencingToken = ended?.FencingToken ?? 0;
         Claim? predecessor = FindPredecessor(command, claim);
-        JobBatch? batch = FindOpenBatch(command);
+        if (sent.WaitsForBatch && claims.FindBatch(ClaimIds.Of(claim)) is { IsCanceled: true })
+        {
+            throw WrongState(claim, "has a canceled batch whose jobs are still stopping. Try again later, or use another unique key");
+        }
+
+        BatchRecord? batch = FindOpenBatch(command);
         if (batch is not null)
         {
             RequireNoCycle(batch.Job, predecessor);
@@ -240,11 +245,13 @@ internal sealed partial class ClaimCommandBatch
             "this job cannot follow another one, because it could wait for itself"
         );
         Claim? predecessor = claims.Find(sent.After);
-        if (predecessor is null ? !sent.HasPredecessorExisted : !ClaimRules.Of(predecessor.Work).IsJob)
+        if (predecessor is null ? !claims.HasSucceeded(sent.After) : !ClaimRules.Of(predecessor.Work).IsJob)
         {
+            string id = sent.After.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : sent.After;
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. It was not added yet, was deleted, or is older than its retention"
+                $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(id)}': there is no such job, "
+                    + "and no proof that it succeeded. Enqueue it first, with a UniqueKey and a Retention that lasts until this call"
             );
         }
 
@@ -263,8 +270,17 @@ internal sealed partial class ClaimCommandBatch
             return;
         }
 
-        Claim predecessor = claims.Find(cancelled.Job.After)
-            ?? throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
+        if (claims.Find(cancelled.Job.After) is not { } predecessor)
+        {
+            if (!claims.HasSucceeded(cancelled.Job.After))
+            {
+                throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
+            }
+
+            cancelled.Job.After = "";
+            return;
+        }
+
         switch (predecessor.State)
         {
             case State.Cancelled:
@@ -298,10 +314,10 @@ internal sealed partial class ClaimCommandBatch
     {
         if (existing.Job.Batch.Length > 0)
         {
-            throw WrongState(existing, "is in another batch, and has not ended. Use another id");
+            throw WrongState(existing, "is in another batch, and has not ended. Use another unique key");
         }
 
-        JobBatch batch = FindOpenBatch(command)!;
+        BatchRecord batch = FindOpenBatch(command)!;
         RequireNoCycle(batch.Job, existing);
         existing.Job.Batch = batch.Job;
         batch.Open++;
@@ -309,7 +325,7 @@ internal sealed partial class ClaimCommandBatch
         claims.Write(existing);
     }
 
-    private JobBatch? FindOpenBatch(ClaimCommand command)
+    private BatchRecord? FindOpenBatch(ClaimCommand command)
     {
         Enqueue sent = command.Enqueue;
         if (sent.Batch.Length == 0)
@@ -318,14 +334,40 @@ internal sealed partial class ClaimCommandBatch
         }
 
         ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
-        if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0 })
+        if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0, IsCanceled: false })
         {
             return claims.FindBatch(sent.Batch);
         }
 
+        string id = sent.Batch.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : sent.Batch;
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"the batch '{ForeignText.Clean(sent.Batch)}' has ended, or never existed. Add jobs before you close it, or in one of its jobs"
+            $"the batch '{ForeignText.Clean(id)}' has completed, was canceled, or never existed. "
+                + "Add jobs before you close it, or from its jobs"
         );
+    }
+
+    // Once a batch completes, only its final job has the counts.
+    private BatchRecord? ReadBatch(string id, Claim? final) =>
+        claims.FindBatch(id)?.Clone()
+        ?? (final?.Job.BatchCounts is { } counts ? new BatchRecord { Ended = counts, IsClosed = true } : null);
+
+    private ClaimResult CancelBatch(string id, Claim? final)
+    {
+        if (ReadBatch(id, final) is null)
+        {
+            return new ClaimResult { Change = ClaimResult.Types.Change.NotFound };
+        }
+
+        bool hasChanged = claims.CancelBatch(id);
+
+        // An unrelated job can have taken over the key.
+        if (final is { State: State.Waiting or State.Running, Stop: not Stop.Cancel, Job: { WaitsForBatch: true } or { BatchCounts: not null } })
+        {
+            claims.CancelWithBatch(final);
+            hasChanged = true;
+        }
+
+        return hasChanged ? Success : new ClaimResult { Change = ClaimResult.Types.Change.Unchanged };
     }
 }

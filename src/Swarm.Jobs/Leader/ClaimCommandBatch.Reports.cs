@@ -229,6 +229,12 @@ internal sealed partial class ClaimCommandBatch
                     Result = success.Result,
                 }
                 : null;
+        if (!success.Result.IsEmpty)
+        {
+            details ??= new JobRun();
+            details.ReturnedResult = true;
+        }
+
         job.Result = success.Result;
         job.Arguments = ByteString.Empty;
         job.Headers = ByteString.Empty;
@@ -238,11 +244,23 @@ internal sealed partial class ClaimCommandBatch
 
     private void OnReleased(Claim stored, ClaimCommand.Types.Release release)
     {
-        stored.FailedNodeId = "";
+        stored.FailedNodeId = release.IsHostFull ? stored.NodeId : "";
         stored.NodeId = "";
-        if (stored.Job is not null)
+        if (release.IsHostFull)
         {
-            RecordUnfinishedAttempt(stored, release.Run, stackTrace: "");
+            // The job never started, so it does not count toward a rate.
+            stored.Job?.Permit = null;
+        }
+
+        JobRun? details = null;
+        if (stored is { Job: not null, State: State.Running } && release.Run is not null)
+        {
+            details = RecordUnfinishedAttempt(stored, release.Run, stackTrace: "");
+        }
+        else if (stored.Job is not null)
+        {
+            // Either the handler never started, or the attempt was already recorded when its lease expired.
+            stored.Job.LastRun = null;
         }
         else if (release.ClearsFailures)
         {
@@ -250,7 +268,7 @@ internal sealed partial class ClaimCommandBatch
             stored.Error = "";
         }
 
-        claims.Release(stored, release.DelayMs);
+        claims.Release(stored, release.DelayMs, details);
     }
 
     private void OnFailed(Claim stored, Failure failure, bool isUnreadable)
@@ -282,7 +300,7 @@ internal sealed partial class ClaimCommandBatch
         bool isOvertaken = job.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + failure.DelayMs;
         if (stored.Stop == Stop.Cancel)
         {
-            claims.End(stored, State.Cancelled);
+            claims.End(stored, State.Cancelled, details);
         }
         else if (failure.IsFinal || isOvertaken)
         {

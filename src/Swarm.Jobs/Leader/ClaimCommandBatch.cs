@@ -112,20 +112,26 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             return ChangeSchedule(command);
         }
 
+        if (command.Queue.Length > 0)
+        {
+            return SetQueuePaused(command);
+        }
+
         ClaimRules rules = ValidateTarget(command);
         if (!rules.Has(action))
         {
-            string advice = ClaimRules.Queue.Has(action) ? "Select a queue" : "Select another kind of work";
+            string advice = ClaimRules.Queue.Has(action) ? "Select a job kind" : "Select another kind of work";
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(command.Work)} has no action {action}. {advice}");
         }
 
         Claim? stored = claims.Find(ClaimIds.Of(command));
+        ClaimResult outcome = rules.IsJob ? GetOutcome(action, stored) : Success;
         switch (action)
         {
             case Action.Get or Action.Watch:
                 return new ClaimResult { Claim = stored is null ? null : Read(stored) };
             case Action.Enqueue:
-                return AddJob(command, stored);
+                return AddJobUnderAnyName(command, stored);
             case Action.AddKey or Action.AcquireLock:
                 return Add(command, stored, rules);
             case Action.Cancel:
@@ -145,11 +151,15 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
                 Revoke(Require(stored, command), command.FencingToken, rules);
                 break;
             case Action.Pause or Action.Resume:
-                GetWork(command.Work).IsPaused = action == Action.Pause;
+                SetKindPaused(GetWork(command.Work), action == Action.Pause);
                 break;
             case Action.RemoveWork:
                 RemoveWork(GetWork(command.Work));
                 break;
+            case Action.GetBatch:
+                return new ClaimResult { Batch = ReadBatch(ClaimIds.Of(command), stored) };
+            case Action.CancelBatch:
+                return CancelBatch(ClaimIds.Of(command), stored);
             case Action.CloseBatch:
                 claims.CloseBatch(ClaimIds.Of(command));
                 break;
@@ -158,7 +168,31 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
                 break;
         }
 
-        return Success;
+        return outcome;
+    }
+
+    // Takes the job as it was before the command. Sessions and receipts store the result, so a resend reports the original outcome.
+    private static ClaimResult GetOutcome(Action action, Claim? job)
+    {
+        if (action is not (Action.Cancel or Action.Retry or Action.Delete or Action.DeleteIfFailed))
+        {
+            return Success;
+        }
+
+        if (job is null)
+        {
+            return new ClaimResult { Change = ClaimResult.Types.Change.NotFound };
+        }
+
+        bool changes = action switch
+        {
+            Action.Cancel => job.State == State.Waiting || GetEffectiveState(job) is State.Waiting or State.Running,
+            Action.DeleteIfFailed => job.State == State.Failed,
+            Action.Retry when job.State == State.Waiting => job is not { DelayMs: 0, Job: { RunAtMs: 0, UnreadableBy.Count: 0 } }
+                || job.CountLostHosts() >= ClaimLimits.MaxDeaths,
+            _ => job.State != State.Running,
+        };
+        return changes ? Success : new ClaimResult { Change = ClaimResult.Types.Change.Unchanged };
     }
 
     private static void RequireEnqueueOrRead(ClaimCommand command)
@@ -166,7 +200,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         if (
             command.ActionCase is not (Action.Enqueue or Action.Get)
             || command.Enqueue
-                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
+                is { UniqueUntil: >= ClaimCommand.Types.Uniqueness.Started }
+                    or { ReplacesWaiting: true }
                     or { WaitsForBatch: true }
                     or { Batch.Length: > 0 }
             || ClaimIds.GetKind(command.Work) != WorkKind.Job

@@ -13,7 +13,7 @@ internal static class ClaimExplanation
     public static Claim AddTo(Claim claim, WorkStatus? work, DateTimeOffset now)
     {
         claim.Job?.AddedMs = GetAddedMs(claim);
-        claim.Explanation = new() { Cause = JobCauses.Of(claim) };
+        claim.Explanation = new() { Cause = JobCauses.Of(claim), Queue = work?.Queue ?? "" };
         if (claim.State == State.Waiting && work is not null)
         {
             claim.Explanation.WaitReason = FindWaitReason(claim, work, now);
@@ -85,7 +85,7 @@ internal static class ClaimExplanation
             return claim.Job.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
         }
 
-        if (work.IsPaused)
+        if (work.IsKindOrQueuePaused())
         {
             return WaitReason.Paused;
         }

@@ -24,6 +24,7 @@ internal static class ClaimRecords
     public const string ScheduleKind = "swarm.ext.v1.job-schedule";
     public const string BatchKind = "swarm.ext.v1.job-batch";
     public const string RateUseKind = "swarm.ext.v1.rate-use";
+    public const string QueuePauseKind = "swarm.ext.v1.queue-pause";
 
     private const string CountersId = "claims/counters";
 
@@ -56,9 +57,13 @@ internal static class ClaimRecords
         return schedule is { Job: null } ? throw Incompatible(resource!) : schedule;
     }
 
-    public static JobBatch? ReadBatch(Resource? resource) => Read(resource, BatchKind, JobBatch.Parser);
+    public static BatchRecord? ReadBatch(Resource? resource) => Read(resource, BatchKind, BatchRecord.Parser);
 
     public static RateUse? ReadRateUse(Resource? resource) => Read(resource, RateUseKind, RateUse.Parser);
+
+    public static QueuePause? ReadQueuePause(Resource? resource) => Read(resource, QueuePauseKind, QueuePause.Parser);
+
+    public static bool IsQueuePaused(IStoreReader state, string queue) => state.Get<Resource>(GetQueuePauseId(queue)) is not null;
 
     public static JobSchedule? FindSchedule(IStoreReader state, string id) => ReadSchedule(state.Get<Resource>(GetScheduleId(id)));
 
@@ -116,11 +121,13 @@ internal static class ClaimRecords
     public static Resource Write(IStoreTransaction tx, JobSchedule schedule) =>
         Write(tx, ScheduleKind, GetScheduleId(schedule.Id), schedule);
 
-    public static void Write(IStoreTransaction tx, JobBatch batch) => Write(tx, BatchKind, GetBatchId(batch.Job), batch);
+    public static void Write(IStoreTransaction tx, BatchRecord batch) => Write(tx, BatchKind, GetBatchId(batch.Job), batch);
 
     public static void Write(IStoreTransaction tx, string id, RateUse use) => Write(tx, RateUseKind, id, use);
 
     public static void Write(IStoreTransaction tx, HostSession session) => Write(tx, SessionKind, GetSessionId(session.Id), session);
+
+    public static void Write(IStoreTransaction tx, QueuePause pause) => Write(tx, QueuePauseKind, GetQueuePauseId(pause.Queue), pause);
 
     public static void RemoveSession(IStoreTransaction tx, long id) => tx.Remove<Resource>(GetSessionId(id));
 
@@ -129,6 +136,8 @@ internal static class ClaimRecords
     public static void RemoveLease(IStoreTransaction tx, string leaseId) => tx.Remove<Resource>(GetLeaseId(leaseId));
 
     public static string GetScheduleId(string scheduleId) => "schedule/" + scheduleId;
+
+    public static string GetQueuePauseId(string queue) => "queue-pause/" + queue;
 
     public static string GetBatchId(string job) => "batch/" + job;
 

@@ -24,6 +24,8 @@ internal sealed class ClaimRules
         Action.Survived,
         Action.ClearCrashes,
         Action.Progress,
+        Action.GetBatch,
+        Action.CancelBatch,
         Action.CloseBatch
     )
     {

@@ -132,7 +132,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
                     Results =
                     {
                         request.Commands.Zip(receipt!.Results, (command, result) =>
-                            command.ActionCase == Action.Get && !claims.IsFull ? batch.Execute(command) : result
+                            command.ActionCase is Action.Get or Action.Watch && !claims.IsFull ? batch.Execute(command) : result
                         ),
                     },
                 };
@@ -156,13 +156,13 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         StoreView state = await _read(context.CancellationToken);
         var response = new ListWorkResponse
         {
-            Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
+            Work = { ClaimRecords.GetAllWork(state).Where(KindDeclarations.IsListed) },
             Problems = { WorkProblems.Find(state, _feature.Managers.Members) },
         };
         foreach (WorkStatus work in response.Work.Where(static work => work.Schedules > 0))
         {
             JobSchedule? named = ClaimRecords.FindSchedule(state, ClaimIds.GetName(work.Work));
-            work.Schedule = named is { IsDeclared: true } ? named.Status : null;
+            work.Schedule = named is { IsDeclared: true } && named.Work == work.Work ? named.Status : null;
         }
 
         IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
@@ -186,6 +186,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             .Take((int)request.Limit)
             .Select(ClaimRecords.ReadSchedule)
             .OfType<JobSchedule>()
+            .Select(schedule => ScheduledJobs.AddLastJob(state, schedule))
             .Select(schedule => ClaimExplanation.RemoveData(schedule, request.WithRuns ? HistoryRecords.FindRuns(state, schedule) : []));
         return new ListSchedulesResponse { Schedules = { schedules } };
     }

@@ -14,7 +14,7 @@ internal sealed partial class ClaimTransaction
     private const int RateUsesPerPeriod = 32;
 
     // Many jobs of one transaction count in the same record. It is written once.
-    private SortedDictionary<string, JobBatch>? _batches;
+    private SortedDictionary<string, BatchRecord>? _batches;
     private SortedDictionary<string, RateUse>? _rateUses;
 
     /// <summary>Gives a waiting job all that a caller has selected for a later one with the same key.</summary>
@@ -40,10 +40,10 @@ internal sealed partial class ClaimTransaction
 
     /// <summary>Finds a batch. Its changes are written at the end of the transaction.</summary>
     /// <param name="job">The id of the claim that waits for it.</param>
-    public JobBatch? FindBatch(string job)
+    public BatchRecord? FindBatch(string job)
     {
         _batches ??= new(StringComparer.Ordinal);
-        if (!_batches.TryGetValue(job, out JobBatch? batch) && ReadBatch(job) is { } stored)
+        if (!_batches.TryGetValue(job, out BatchRecord? batch) && ReadBatch(job) is { } stored)
         {
             batch = stored;
             _batches.Add(job, batch);
@@ -57,8 +57,8 @@ internal sealed partial class ClaimTransaction
     public void OpenBatch(Claim job)
     {
         string id = ClaimIds.Of(job);
-        JobBatch batch = FindBatch(id)
-            ?? new JobBatch
+        BatchRecord batch = FindBatch(id)
+            ?? new BatchRecord
             {
                 Job = id,
                 Work = job.Work,
@@ -80,10 +80,44 @@ internal sealed partial class ClaimTransaction
         }
     }
 
+    /// <summary>Marks a batch as canceled. The controller then cancels its jobs, in as many turns as it needs.</summary>
+    /// <returns>False if the batch does not exist, or was already canceled.</returns>
+    public bool CancelBatch(string job)
+    {
+        if (FindBatch(job) is not { IsCanceled: false } batch)
+        {
+            return false;
+        }
+
+        batch.IsCanceled = true;
+        batch.IsClosed = true;
+        HasWrites = true;
+        return true;
+    }
+
+    /// <summary>Cancels a waiting or running job of a canceled batch, and the batch for which that job waits.</summary>
+    public void CancelWithBatch(Claim claim)
+    {
+        if (claim.Job.WaitsForBatch)
+        {
+            CancelBatch(ClaimIds.Of(claim));
+        }
+
+        if (claim.State == State.Running)
+        {
+            // Unlike Cancel, this keeps a successor with the same key, because it is not part of the batch.
+            Write(claim.WithStop(Claim.Types.Stop.Cancel));
+        }
+        else
+        {
+            End(claim, State.Cancelled);
+        }
+    }
+
     /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>
     public void ReturnToBatch(Claim claim)
     {
-        if (claim.Job.Batch.Length > 0 && FindBatch(claim.Job.Batch) is { } batch && batch.Position < claim.Position)
+        if (claim.Job.Batch.Length > 0 && FindBatch(claim.Job.Batch) is { IsCanceled: false } batch && batch.Position < claim.Position)
         {
             batch.Open++;
             Count(batch.Ended, claim.State, -1);
@@ -133,7 +167,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    private static void Count(JobBatch.Types.Counts counts, State state, int change)
+    private static void Count(BatchRecord.Types.Counts counts, State state, int change)
     {
         switch (state)
         {
@@ -151,7 +185,7 @@ internal sealed partial class ClaimTransaction
         uint Add(uint count) => uint.CreateSaturating((long)count + change);
     }
 
-    private JobBatch? ReadBatch(string job) => ClaimRecords.ReadBatch(Store.Get<Resource>(ClaimRecords.GetBatchId(job)));
+    private BatchRecord? ReadBatch(string job) => ClaimRecords.ReadBatch(Store.Get<Resource>(ClaimRecords.GetBatchId(job)));
 
     private void CountInBatch(Claim claim, State end)
     {
@@ -220,7 +254,7 @@ internal sealed partial class ClaimTransaction
 
     private void WriteCounts()
     {
-        foreach ((string id, JobBatch batch) in _batches ?? Enumerable.Empty<KeyValuePair<string, JobBatch>>())
+        foreach ((string id, BatchRecord batch) in _batches ?? Enumerable.Empty<KeyValuePair<string, BatchRecord>>())
         {
             if (!batch.Equals(ReadBatch(id)))
             {

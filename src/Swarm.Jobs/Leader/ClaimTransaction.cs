@@ -163,15 +163,15 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Takes a claim from its holder. It keeps its place in the queue, unless it is a lock or was cancelled.</summary>
-    public void Release(Claim claim, long delayMs = 0)
+    public void Release(Claim claim, long delayMs = 0, JobRun? details = null)
     {
         if (claim.Stop == Stop.Cancel || ClaimRules.Of(claim.Work).IsHeldByCaller)
         {
-            End(claim, State.Cancelled);
+            End(claim, State.Cancelled, details);
             return;
         }
 
-        EndRun(claim, Outcome.Released);
+        EndRun(claim, Outcome.Released, details);
         ClearHolder(claim, State.Waiting);
         claim.DelayMs = delayMs;
         if (claim.Job?.Next is { } next)
@@ -223,7 +223,7 @@ internal sealed partial class ClaimTransaction
 
         if (state == State.Cancelled)
         {
-            // A job that is about to follow it must not take its absence for a success.
+            // Keep it long enough for callers to observe the cancellation, or to retry the job.
             job.KeepMs = Math.Max(job.KeepMs, MinCancelledKeepMs);
         }
 

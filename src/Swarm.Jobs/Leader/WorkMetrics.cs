@@ -37,7 +37,7 @@ internal static class WorkMetrics
 
     private static IEnumerable<Measurement<long>> CountClaims(IStoreReader state)
     {
-        foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
+        foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(KindDeclarations.IsListed))
         {
             yield return Measure(work.Work, "waiting", work.Waiting);
             yield return Measure(work.Work, "running", work.Running);

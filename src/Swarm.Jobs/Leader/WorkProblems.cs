@@ -38,7 +38,11 @@ internal static class WorkProblems
                 yield return Create(work, WorkProblem.Types.Kind.Quarantined, DescribeQuarantine(work, rules));
             }
 
-            if (work.StuckReason != WaitReason.None)
+            if (work.StuckReason == WaitReason.NoHost)
+            {
+                yield return Create(work, WorkProblem.Types.Kind.Stuck, DescribeUnhandled(work));
+            }
+            else if (work.StuckReason != WaitReason.None)
             {
                 string waiter = rules.IsJob ? "a job" : "it";
                 string problem =
@@ -87,6 +91,11 @@ internal static class WorkProblems
             : $"{text}. {advice}";
     }
 
+    private static string DescribeUnhandled(WorkStatus work) =>
+        $"has {(work.Waiting > 0 ? "waiting jobs" : "stored schedules")}, but no host has a handler for it. "
+        + $"If it was renamed, add '{ClaimIds.GetName(work.Work)}' to JobOptions.FormerNames. "
+        + $"Otherwise deploy a handler, or delete its jobs and schedules in code or with 'swarmctl work rm {work.Work}'";
+
     private static string DescribeQuarantine(WorkStatus work, ClaimRules rules)
     {
         string advice = $"Deploy a fix, or run 'swarmctl work retry {work.Work}";
@@ -109,7 +118,7 @@ internal static class WorkProblems
 
         if (!isByCount && work.Retained > CountOpen(work))
         {
-            return "Shorten JobQueueOptions.Retention, store smaller results, or enqueue more slowly";
+            return "Shorten JobOptions.Retention, store smaller results, or enqueue more slowly";
         }
 
         return work.Failed > work.Waiting

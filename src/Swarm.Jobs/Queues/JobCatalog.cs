@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
 using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>The queues and the middleware of an application. Thread-safe.</summary>
+/// <summary>The job kinds and the middleware of an application. Thread-safe.</summary>
 internal sealed class JobCatalog
 {
     public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
@@ -18,8 +19,8 @@ internal sealed class JobCatalog
     public JobCatalog(IServiceProvider root)
     {
         Root = root;
-        _byId = root.GetServices<ClaimWork>().OfType<QueueWork>().ToDictionary(static queue => queue.Offer.Work);
-        _byType = _byId.Values.Where(static queue => queue.Type is not null).ToDictionary(static queue => queue.Type!);
+        _byId = ClaimRegistration.GetAllWork(root).OfType<QueueWork>().ToDictionary(static queue => queue.Offer.Work);
+        _byType = _byId.Values.Where(static queue => queue is { Type: not null, Offer.RenamedTo: "" }).ToDictionary(static queue => queue.Type!);
         string id = root.GetRequiredService<IIdGenerator>().NewId();
         _idPrefix = id[..14];
         _lastCommandId = id.Aggregate(0UL, static (sum, letter) => unchecked((sum * 37) + letter));
@@ -41,11 +42,10 @@ internal sealed class JobCatalog
         {
             var type when type.IsAssignableTo(typeof(Delegate)) =>
                 "A job is data, and not code: put its arguments into a record, and add a handler",
-            var type when type == typeof(object) => "The type of the variable selects the queue, so cast the job to its own type",
-            var type when type == typeof(EmptyJob) => "To run a schedule now, call JobSchedules.TriggerAsync",
-            _ => "Call AddJobQueue with this type",
+            var type when type == typeof(object) => "The type of the variable selects the job kind, so cast the job to its own type",
+            _ => "Call AddJob or AddJobSender with this type",
         };
-        throw new InvalidOperationException($"This host has no queue for {typeof(TJob).Name}. {advice}.");
+        throw new InvalidOperationException($"No job kind is registered for {typeof(TJob).Name}. {advice}.");
     }
 
     public QueueWork? FindQueue(string name)
@@ -53,6 +53,12 @@ internal sealed class JobCatalog
         ArgumentNullException.ThrowIfNull(name);
         return _byId.GetValueOrDefault(ClaimIds.OfWork(WorkKind.Job, name));
     }
+
+    /// <summary>Creates a job for a declared schedule, or returns null if no schedule has this id.</summary>
+    public Claim? CreateScheduledJob(string id) =>
+        _byId
+            .SelectMany(kind => kind.Value.Offer.Schedules.Where(s => s.Id == id).Select(s => JobClaims.Create(kind.Key, "", s.Job)))
+            .FirstOrDefault();
 
     // Ids with ascending ends are side by side in the store, so a log entry copies few nodes of its trees.
     public string CreateId() => $"{_idPrefix}{Interlocked.Increment(ref _lastNumber):x8}";

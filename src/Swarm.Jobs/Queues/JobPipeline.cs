@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -26,11 +25,10 @@ public sealed class JobPipeline
 
     /// <summary>Creates a client that runs the enqueue middleware, and then hands each job to your outbox instead of the cluster.</summary>
     /// <param name="store">
-    /// Stores a job, given its queue name and an opaque payload for <see cref="RelayAsync"/>. <see cref="IJobClient.EnqueueManyAsync"/>
-    /// calls it for one job at a time.
+    /// Stores a job for <see cref="RelayAsync"/>. <see cref="IJobClient.EnqueueManyAsync"/> calls it for one job at a time.
     /// </param>
     /// <returns>A client that always reports <see cref="EnqueueOutcome.Added"/>, and rejects jobs that belong to a batch.</returns>
-    public IJobClient CreateOutboxClient(Func<string, byte[], CancellationToken, Task> store)
+    public IJobClient CreateOutboxClient(Func<OutboxJob, CancellationToken, Task> store)
     {
         ArgumentNullException.ThrowIfNull(store);
         return CreateClient(new OutboxSink(store));
@@ -40,22 +38,16 @@ public sealed class JobPipeline
     public Task WaitForStartAsync(CancellationToken cancellationToken = default) => _sink.WaitForStartAsync(cancellationToken);
 
     /// <summary>Enqueues a job from an outbox. Idempotent for at least 5 minutes after the job completes.</summary>
-    /// <param name="payload">A payload from <see cref="CreateOutboxClient"/>.</param>
+    /// <param name="job">A job from <see cref="CreateOutboxClient"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The job may still be enqueued.</param>
     /// <returns>Completes when a quorum has stored the job. You can then delete it from the outbox.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the payload is corrupt. For the other codes, see <see cref="IJobClient.EnqueueAsync"/>.
+    /// InvalidArgument: the job is corrupt or has an unknown version. For other codes, see <see cref="IJobClient.EnqueueAsync"/>.
     /// </exception>
-    public Task RelayAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
+    public async Task RelayAsync(OutboxJob job, CancellationToken cancellationToken = default)
     {
-        return ParsePayload(payload.Span) is { Enqueue.Job: not null } command
-            ? _sink.SendAsync(command, cancellationToken)
-            : Task.FromException(
-                new SwarmException(
-                    SwarmErrorCode.InvalidArgument,
-                    "the outbox payload is corrupt, or was written by an incompatible version. Relay it with that version, or delete it"
-                )
-            );
+        ArgumentNullException.ThrowIfNull(job);
+        await _sink.SendAsync(OutboxFormat.Read(job), cancellationToken);
     }
 
     /// <summary>Creates a client that runs the enqueue middleware, and then sends each job to <paramref name="sink"/>.</summary>
@@ -66,16 +58,16 @@ public sealed class JobPipeline
     }
 
     /// <summary>Deserializes a job's arguments as its handler would receive them.</summary>
-    /// <exception cref="ArgumentException">The job's queue is not registered.</exception>
+    /// <exception cref="ArgumentException">The job's kind is not registered.</exception>
     public object ReadArguments(Claim job) => GetQueue(job).Read(job.Job);
 
     /// <summary>Runs a job's middleware and handler once, in a new scope and without a cluster. Their exceptions propagate.</summary>
     /// <returns>The attempt, with its result.</returns>
-    /// <exception cref="ArgumentException">The job's queue is not registered.</exception>
+    /// <exception cref="ArgumentException">The job's kind is not registered.</exception>
     public async Task<JobAttempt> RunAsync(Claim job, CancellationToken cancellationToken = default)
     {
         QueueWork queue = GetQueue(job);
-        HostedAttempt attempt = HostedAttempt.Of(job, holder: null);
+        HostedAttempt attempt = HostedAttempt.Of(job, queue, holder: null);
         await queue.InvokeAsync(job, attempt, cancellationToken);
         return attempt;
     }
@@ -89,30 +81,17 @@ public sealed class JobPipeline
 
     /// <summary>Creates a job for a schedule that was registered with <c>AddSchedule</c>.</summary>
     /// <returns>The job, or null if no schedule has this name.</returns>
-    public Claim? CreateScheduledJob(string name) =>
-        Catalog.FindQueue(name) is { Offer.Schedule: not null } queue ? new Claim { Work = queue.Offer.Work, Job = new() } : null;
-
-    private static ClaimCommand? ParsePayload(ReadOnlySpan<byte> payload)
-    {
-        try
-        {
-            return ClaimCommand.Parser.ParseFrom(payload);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
+    public Claim? CreateScheduledJob(string name) => Catalog.CreateScheduledJob(name);
 
     private QueueWork GetQueue(Claim job)
     {
         ArgumentNullException.ThrowIfNull(job);
         return job.Job is not null && Catalog.FindQueue(ClaimIds.GetName(job.Work)) is { } queue
             ? queue
-            : throw new ArgumentException($"'{ClaimIds.Of(job)}' is not a job in a registered queue. Call AddJobQueue first.", nameof(job));
+            : throw new ArgumentException($"'{ClaimIds.Of(job)}' is not a job of a registered kind. Call AddJob first.", nameof(job));
     }
 
-    private sealed class OutboxSink(Func<string, byte[], CancellationToken, Task> store) : JobSink
+    private sealed class OutboxSink(Func<OutboxJob, CancellationToken, Task> store) : JobSink
     {
         // A relay can crash between enqueuing a job and deleting its row. The cluster must still know the id when the next relay retries.
         private const long MinKeepMs = 5 * TimeSpan.MillisecondsPerMinute;
@@ -131,7 +110,7 @@ public sealed class JobPipeline
 
             command.Enqueue.Job.KeepMs = Math.Max(command.Enqueue.Job.KeepMs, MinKeepMs);
             command.Enqueue.Job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
-            await store(ClaimIds.GetName(command.Work), command.ToByteArray(), cancellationToken);
+            await store(OutboxFormat.Write(command), cancellationToken);
             return new ClaimResult();
         }
     }

@@ -2,176 +2,191 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using Swarm.Api.Ext;
-using Swarm.Hosting;
 using Swarm.Jobs;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds queues of jobs, and schedules.</summary>
+/// <summary>Registers job kinds, the queues they share, and job middleware.</summary>
 public static class SwarmBuilderJobExtensions
 {
-    /// <summary>Adds a queue with the name of its type. Its jobs run in parallel on all hosts, each at least once. <see cref="IJobClient"/> adds jobs.</summary>
+    /// <summary>Declares or configures a queue. Job kinds join it with <see cref="JobOptions.Queue"/>, before or after this call.</summary>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="name">1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
+    /// <param name="configure">Sets the concurrency and limits. Multiple calls for one queue are applied in order.</param>
+    /// <exception cref="ArgumentException">The name is invalid.</exception>
+    public static ISwarmBuilder AddJobQueue(this ISwarmBuilder builder, string name, Action<JobQueueOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        if (!ClaimIds.IsValidName(WorkKind.Job, name))
+        {
+            throw new ArgumentException($"'{name}' is not a valid queue name. Use {ClaimIds.DescribeValidNames(WorkKind.Job)}.", nameof(name));
+        }
+
+        WorkOptions.Add(builder.Services, name, configure);
+        builder.Services.AddSingleton(s => new DeclaredQueue(name.ToLowerInvariant(), WorkOptions.Create<JobQueueOptions>(s, name)));
+        return builder;
+    }
+
+    /// <summary>Registers a job kind, named after its type, and its handler. Enqueue jobs with <see cref="IJobClient"/>.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
-    public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+    public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
-        Action<JobQueueOptions>? configure = null
+        Action<JobOptions>? configure = null
     )
-        where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(typeof(TJob).Name, configure);
+        where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(typeof(TJob).Name, configure);
 
-    /// <summary>Adds a queue with a name of its own. Use it before you rename the type, otherwise the waiting jobs have no handler.</summary>
+    /// <summary>Registers a job kind with a stable name, so that renaming the type does not affect stored jobs.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="name">The name of the queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
+    /// <param name="name">The name of the kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
-    public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+    public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         string name,
-        Action<JobQueueOptions>? configure = null
+        Action<JobOptions>? configure = null
     )
-        where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(name, MessageJson.Create<TJob>(), configure);
+        where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(name, JobJson.Create<TJob>(), configure);
 
-    /// <summary>Adds a queue with the name of its type, and your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <summary>Registers a job kind, named after its type, with a JSON contract. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="json">Converts the jobs, for example a property of your <c>JsonSerializerContext</c>.</param>
+    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
+    public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         JsonTypeInfo<TJob> json,
-        Action<JobQueueOptions>? configure = null
+        Action<JobOptions>? configure = null
     )
-        where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(typeof(TJob).Name, json, configure);
+        where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(typeof(TJob).Name, json, configure);
 
-    /// <summary>Adds a queue with a name of its own, and your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <summary>Registers a job kind with a stable name and a JSON contract. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="name">The name of the queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
-    /// <param name="json">Converts the jobs, for example a property of your <c>JsonSerializerContext</c>.</param>
+    /// <param name="name">The name of the kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
+    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
+    public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         string name,
         JsonTypeInfo<TJob> json,
-        Action<JobQueueOptions>? configure = null
+        Action<JobOptions>? configure = null
     )
         where THandler : class, IJobHandler<TJob>
     {
-        ArgumentNullException.ThrowIfNull(json);
+        JobJson.RequireNamedEnums(json);
         AddQueue(builder, name, json, configure, static scope => scope.GetRequiredService<IJobHandler<TJob>>());
         builder.Services.AddScoped<IJobHandler<TJob>, THandler>();
         return builder;
     }
 
-    /// <summary>Adds a queue without its handler. This host only enqueues, also before any host has the handler.</summary>
+    /// <summary>Registers a job kind that this host only enqueues. Its jobs wait until some host has the handler.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="name">The name of the queue, as on the hosts that run it. Default: the name of the type.</param>
-    /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
+    /// <param name="name">The name of the kind, as on the hosts that run it. Default: the name of the type.</param>
+    /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
         string? name = null,
-        Action<JobQueueOptions>? configure = null
-    ) => builder.AddJobSender(MessageJson.Create<TJob>(), name, configure);
+        Action<JobOptions>? configure = null
+    ) => builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
 
-    /// <summary>Adds a queue without its handler, and with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <summary>Registers an enqueue-only job kind with a JSON contract. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="json">Converts the jobs.</param>
-    /// <param name="name">The name of the queue, as on the hosts that run it. Default: the name of the type.</param>
-    /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>.</param>
-    /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
+    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
+    /// <param name="name">The name of the kind, as on the hosts that run it. Default: the name of the type.</param>
+    /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>.</param>
+    /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
         JsonTypeInfo<TJob> json,
         string? name = null,
-        Action<JobQueueOptions>? configure = null
+        Action<JobOptions>? configure = null
     )
     {
-        ArgumentNullException.ThrowIfNull(json);
+        JobJson.RequireNamedEnums(json);
         AddQueue(builder, name ?? typeof(TJob).Name, json, configure, getHandler: null);
         return builder;
     }
 
-    /// <summary>Adds a schedule, and a queue with the same name. Each planned time adds an <see cref="EmptyJob"/> to this queue.</summary>
-    /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="name">The name of the schedule and of its queue: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
-    /// <param name="cron">
-    /// The planned times: minute, hour, day, month and day of the week, such as <c>30 3 * * *</c>. A sixth field comes first, and is the second.
-    /// Or an interval, such as <c>@every 90m</c>. At most 256 characters.
-    /// </param>
-    /// <param name="options">The time zone, and what happens to missed times and overlaps. Default: UTC, run once, and skip.</param>
-    /// <param name="configureQueue">Sets the options of the queue, such as the retries and the timeout. Default: no changes.</param>
-    /// <remarks>
-    /// Neither the start of a host nor a new schedule adds a job. It stops if no host has this code. <see cref="JobSchedules"/> triggers and
-    /// pauses it, and sets other schedules at run time.
-    /// </remarks>
-    /// <exception cref="ArgumentException">The name, the planned times or an option is not valid, or another queue has this name.</exception>
-    public static ISwarmBuilder AddSchedule<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        this ISwarmBuilder builder,
-        string name,
-        string cron,
-        JobScheduleOptions? options = null,
-        Action<JobQueueOptions>? configureQueue = null
-    )
-        where THandler : class, IJobHandler<EmptyJob>
-    {
-        options ??= new JobScheduleOptions();
-        if (options is not { Partition: null, Priority: JobPriority.Normal })
-        {
-            throw new ArgumentException("This schedule has a queue of its own. Set neither a partition nor a priority.", nameof(options));
-        }
-
-        ScheduleRule rule = options.CreateRule(name, cron);
-        AddQueue(builder, name, EmptyJobJson.Default.EmptyJob, configureQueue, static scope => scope.GetRequiredService<THandler>(), rule);
-        builder.Services.TryAddScoped<THandler>();
-        return builder;
-    }
-
     /// <summary>
-    /// Adds a handler that runs after a job has failed for good, for whatever reason. The write that lets the job fail also adds a job to the
-    /// queue "<i>name</i>.failed". So the handler runs at least once, with the headers of the failed job, and has its own retries.
+    /// Registers a handler that runs after a job fails permanently, for any reason. The write that fails the job also enqueues a job of
+    /// the kind "<i>kind</i>.failed", so the handler runs at least once, with the failed job's headers and its own retries.
     /// </summary>
-    /// <typeparam name="TJob">The type of the failed jobs. For a schedule of <see cref="AddSchedule"/>, it is <see cref="EmptyJob"/>.</typeparam>
+    /// <typeparam name="TJob">The type of the failed jobs.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="queue">The name of their queue, with at most 56 characters. Default: the only queue with this type.</param>
-    /// <param name="configure">Sets the options of the queue of failures. Default: no changes.</param>
-    /// <exception cref="InvalidOperationException">The application has not added exactly one such queue before this call.</exception>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="kind">The job kind. Its name and former names can have at most 56 characters. Default: the kind with this type.</param>
+    /// <param name="configure">Sets the options of the failure jobs. They run in the default queue unless you choose another.</param>
+    /// <exception cref="InvalidOperationException">The job kind was not registered before this call.</exception>
     public static ISwarmBuilder AddJobFailureHandler<
         TJob,
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
-    >(this ISwarmBuilder builder, string? queue = null, Action<JobQueueOptions>? configure = null)
+    >(this ISwarmBuilder builder, string? kind = null, Action<JobOptions>? configure = null)
         where THandler : class, IJobHandler<FailedJob<TJob>>
     {
         ArgumentNullException.ThrowIfNull(builder);
         IEnumerable<AddedQueue<TJob>> all = builder.Services.Select(static s => s.ImplementationInstance).OfType<AddedQueue<TJob>>();
-        if (all.Where(added => queue?.Equals(added.Name, StringComparison.OrdinalIgnoreCase) != false).ToList() is not [var source])
+        if (all.Where(added => kind?.Equals(added.Name, StringComparison.OrdinalIgnoreCase) != false).ToList() is not [var source])
         {
             throw new InvalidOperationException(
-                $"Add the queue for {typeof(TJob).Name} before its failure handler. If there are several, pass the name of one."
+                $"The job kind '{kind ?? typeof(TJob).Name}' is not registered with the type that this failure handler expects. "
+                    + "Call AddJob or AddSchedule first."
             );
         }
 
-        AddWork(builder, source.Name + ClaimIds.FailureSuffix, type: null, configure, (offer, options, services) =>
-        {
-            // Its jobs contain the arguments of the other queue.
-            options.KeepsArgumentsInHistory &= WorkOptions.Create<JobQueueOptions>(services, source.Name).KeepsArgumentsInHistory;
-            return new FailureQueueWork<TJob, THandler>(offer.WithHandlesFailures(true), options, services, source.Json);
-        });
+        string name = source.Name + ClaimIds.FailureSuffix;
+        AddWork(builder, name, type: null, configure, Create, Inherit);
         builder.Services.TryAddScoped<THandler>();
         return builder;
+
+        QueueWork Create(WorkOffer offer, JobOptions options, IServiceProvider services) =>
+            new FailureQueueWork<TJob, THandler>(offer.WithHandlesFailures(true), options, services, source.Json);
+
+        void Inherit(JobOptions options, IServiceProvider services)
+        {
+            if (options.FormerNames.Count > 0)
+            {
+                string problem = $"A failure handler inherits its former names. Set JobOptions.FormerNames on '{source.Name}' instead.";
+                throw new OptionsValidationException(name, typeof(JobOptions), [problem]);
+            }
+
+            JobOptions inherited = WorkOptions.Create<JobOptions>(services, source.Name).Copy();
+            options.FormerNames = [.. inherited.FormerNames.Select(static former => former + ClaimIds.FailureSuffix)];
+
+            // A failure job contains the arguments of the job that failed.
+            options.KeepsArgumentsInHistory &= inherited.KeepsArgumentsInHistory;
+        }
+    }
+
+    /// <summary>Registers a handler that runs after a recurring job without arguments fails permanently.</summary>
+    /// <typeparam name="THandler">The handler.</typeparam>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="schedule">The name that was passed to <c>AddSchedule</c>, with at most 56 characters.</param>
+    /// <param name="configure">Sets the options of the failure jobs.</param>
+    /// <exception cref="InvalidOperationException">The schedule was not registered before this call.</exception>
+    public static ISwarmBuilder AddJobFailureHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(this ISwarmBuilder builder, string schedule, Action<JobOptions>? configure = null)
+        where THandler : class, IJobHandler<FailedJob>
+    {
+        ArgumentNullException.ThrowIfNull(schedule);
+        return builder.AddJobFailureHandler<EmptyJob, THandler>(schedule, configure);
     }
 
     /// <summary>Adds code that runs around each enqueue and each attempt of all queues of this host. The first one is the outermost.</summary>
@@ -187,42 +202,58 @@ public static class SwarmBuilderJobExtensions
         return builder;
     }
 
-    private static void AddQueue<TJob>(
+    internal static void AddQueue<TJob>(
         ISwarmBuilder builder,
         string name,
         JsonTypeInfo<TJob> json,
-        Action<JobQueueOptions>? configure,
-        Func<IServiceProvider, IJobHandler<TJob>>? getHandler,
-        ScheduleRule? schedule = null
+        Action<JobOptions>? configure,
+        Func<IServiceProvider, IJobHandler<TJob>>? getHandler
     )
     {
-        // All schedules have the same type of job, so only their names select their queues.
-        Type? type = schedule is null ? typeof(TJob) : null;
+        // Handlers without arguments share one job type, so only names can select their kinds.
+        Type? type = typeof(TJob) == typeof(EmptyJob) ? null : typeof(TJob);
         AddWork(builder, name, type, configure, (offer, options, services) =>
         {
-            offer.Schedule = schedule;
-            offer.KeepMs = schedule is null ? 0 : (long)options.Retention.TotalMilliseconds;
-            return new TypedQueueWork<TJob>(offer, options, services, json, getHandler) { Type = type };
+            // Clone the offer, so that the kind's former names do not share its schedules.
+            var kind = new TypedQueueWork<TJob>(offer.Clone(), options, services, json, getHandler) { Type = type };
+            services.GetService<DeclaredSchedules>()?.AddTo(kind);
+            return kind;
         });
-        builder.Services.AddSingleton(new AddedQueue<TJob>(name, json));
+        builder.Services.AddSingleton(new AddedQueue<TJob>(name, json, HasHandler: getHandler is not null));
     }
 
     private static void AddWork(
         ISwarmBuilder builder,
         string name,
         Type? type,
-        Action<JobQueueOptions>? configure,
-        Func<WorkOffer, JobQueueOptions, IServiceProvider, QueueWork> create
+        Action<JobOptions>? configure,
+        Func<WorkOffer, JobOptions, IServiceProvider, QueueWork> create,
+        Action<JobOptions, IServiceProvider>? postConfigure = null
     )
     {
         string id = builder.AddClaims(WorkKind.Job, name, type);
         IServiceCollection services = builder.Services;
         WorkOptions.Add(services, name, configure);
+        if (!services.Any(static s => s.ServiceType == typeof(JobCatalog)))
+        {
+            builder.AddJobQueue(JobQueueOptions.DefaultName);
+        }
+
         services.AddSingleton<ClaimWork>(s =>
         {
-            JobQueueOptions options = WorkOptions.Create<JobQueueOptions>(s, name).Copy();
+            JobOptions options = WorkOptions.Create<JobOptions>(s, name).Copy();
+            postConfigure?.Invoke(options, s);
             options.Validate(name);
-            return create(QueueWork.CreateOffer(id, options), options, s);
+            WorkOffer offer = CreateOffer(id, options, s);
+            ClaimWork[] aliases =
+            [
+                .. options.FormerNames.Select(former =>
+                    create(offer.WithWork(ClaimIds.OfWork(WorkKind.Job, former)).WithRenamedTo(id), options, s)
+                ),
+            ];
+            QueueWork kind = create(offer, options, s);
+            kind.Aliases = aliases;
+            return kind;
         });
         services.TryAddScoped<CurrentJob>();
         services.TryAddScoped(static s =>
@@ -233,17 +264,44 @@ public static class SwarmBuilderJobExtensions
         );
         services.TryAddSingleton(static s => new JobCatalog(s));
         services.TryAddSingleton<JobSink, ClusterJobSink>();
+        services.TryAddSingleton(static s => new SinkJobConnection(s.GetRequiredService<JobSink>()).CreateManager());
 
         // Each caller gets its own objects, so that the middleware sees its scope.
         services.TryAddTransient<IJobClient>(CreateClient);
-        services.TryAddTransient(static s => new JobBatches(CreateClient(s)));
+        services.TryAddTransient<IJobBatches>(static s => new JobBatches(CreateClient(s)));
         services.TryAddTransient(static s => new JobPipeline(s));
-        services.TryAddTransient(static s => new JobQueues(CreateClient(s)));
-        services.TryAddTransient(static s => new JobSchedules(CreateClient(s)));
+        services.TryAddTransient<IJobSchedules>(static s => new JobSchedules(s));
     }
 
     private static JobClient CreateClient(IServiceProvider scope) =>
         new(scope.GetRequiredService<JobCatalog>(), scope, scope.GetRequiredService<JobSink>());
 
-    private sealed record AddedQueue<TJob>(string Name, JsonTypeInfo<TJob> Json);
+    private static WorkOffer CreateOffer(string id, JobOptions options, IServiceProvider services)
+    {
+        string kind = ClaimIds.GetName(id);
+        DeclaredQueue? queue = services
+            .GetServices<DeclaredQueue>()
+            .FirstOrDefault(declared => declared.Name.Equals(options.Queue, StringComparison.OrdinalIgnoreCase));
+        if (queue is null)
+        {
+            string problem =
+                $"The job kind '{kind}' uses the queue '{options.Queue}', which is not declared. "
+                + $"Call AddJobQueue(\"{options.Queue}\"), or correct JobOptions.Queue.";
+            throw new OptionsValidationException(kind, typeof(JobOptions), [problem]);
+        }
+
+        queue.Options.Validate(queue.Name);
+        return new WorkOffer
+        {
+            Work = id,
+            Queue = queue.Name,
+            Concurrency = (uint)queue.Options.Concurrency,
+            Limits = queue.Options.Limits.ToMessage(),
+            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
+        };
+    }
+
+    private sealed record DeclaredQueue(string Name, JobQueueOptions Options);
+
+    internal sealed record AddedQueue<TJob>(string Name, JsonTypeInfo<TJob> Json, bool HasHandler);
 }

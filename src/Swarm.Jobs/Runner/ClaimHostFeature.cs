@@ -22,7 +22,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
 
     public static ClaimRunner CreateRunner(IServiceProvider services)
     {
-        ClaimWork[] work = [.. services.GetServices<ClaimWork>().Where(static w => w.IsOffered)];
+        ClaimWork[] work = [.. ClaimRegistration.GetAllWork(services).Where(static w => w.IsOffered)];
         HostFeatureContext context = services.GetRequiredService<HostFeatureContext>();
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
         LeaseOptions leases = services.GetRequiredService<IOptions<LeaseOptions>>().Value;

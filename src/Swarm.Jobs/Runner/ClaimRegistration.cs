@@ -50,6 +50,32 @@ internal static class ClaimRegistration
         return added.Id;
     }
 
+    /// <summary>Gets all registered work, including former names, which are only known once the options have been read.</summary>
+    /// <exception cref="InvalidOperationException">A name is used twice, or there are too many.</exception>
+    public static List<ClaimWork> GetAllWork(IServiceProvider services)
+    {
+        List<ClaimWork> all = [.. services.GetServices<ClaimWork>()];
+        foreach (ClaimWork alias in all.SelectMany(static work => work.Aliases).ToList())
+        {
+            if (all.Find(work => work.Offer.Work == alias.Offer.Work)?.Offer is { } other)
+            {
+                string owner = ClaimIds.Describe(other.RenamedTo.Length > 0 ? other.RenamedTo : other.Work);
+                throw new InvalidOperationException(
+                    $"'{ClaimIds.GetName(other.Work)}' cannot be a former name of {ClaimIds.Describe(alias.Offer.RenamedTo)}, "
+                        + $"because {owner} already uses it. Remove it from JobOptions.FormerNames."
+                );
+            }
+
+            all.Add(alias);
+        }
+
+        return all.Count <= ClaimLimits.MaxOffers
+            ? all
+            : throw new InvalidOperationException(
+                $"An application can have at most {ClaimLimits.MaxOffers} kinds of work, including former names. Remove unused ones."
+            );
+    }
+
     /// <exception cref="InvalidOperationException">The application has also added the type with <c>AddHostedService</c>.</exception>
     public static void RequireNoHostedService<T>(IServiceCollection services, string method)
     {

@@ -44,6 +44,8 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     public RunStage Stage { get; set; }
 
+    public DateTimeOffset AssignedAt { get; init; }
+
     /// <summary>Gets or sets whether the leader has stored that the claim is long.</summary>
     public bool IsLong { get; set; }
 
@@ -109,7 +111,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
 internal enum RunStage
 {
-    /// <summary>Too many other keys are starting, or have just started.</summary>
+    /// <summary>Too many other keys are starting or have just started, or the job's queue is at its concurrency.</summary>
     Queued,
     Starting,
     Running,

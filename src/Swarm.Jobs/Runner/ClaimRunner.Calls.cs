@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
@@ -120,18 +121,30 @@ internal sealed partial class ClaimRunner
         return await Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
     }
 
-    /// <summary>Lists schedules. Thread-safe.</summary>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
-    public async Task<ListSchedulesResponse> ListAsync(ListSchedulesRequest request, CancellationToken cancellationToken)
+    /// <summary>Makes a read-only call to the leader. Thread-safe.</summary>
+    /// <exception cref="SwarmException">The leader rejected the call, or did not respond.</exception>
+    public async Task<T> QueryAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> read, CancellationToken cancellationToken)
     {
         await WaitForStartAsync(cancellationToken);
-        return await Mailbox.RunAsync(() => RetryAsync(ReadAsync, cancellationToken));
+        SwarmException? notFound = null;
+        T response = await Mailbox.RunAsync(() => RetryAsync<T>(ReadAsync, cancellationToken));
+        return notFound is null ? response : throw notFound;
 
-        async Task<ListSchedulesResponse> ReadAsync(ClaimRoute route)
+        async Task<T> ReadAsync(ClaimRoute route)
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing, cancellationToken);
-            using AsyncUnaryCall<ListSchedulesResponse> call = route.Client.ListSchedulesAsync(request, cancellationToken: end.Token);
-            return await call;
+            using AsyncUnaryCall<T> call = read(route.Connection.Invoker, new CallOptions(cancellationToken: end.Token));
+            try
+            {
+                return await call;
+            }
+            catch (Exception e)
+                when (ManagerCalls.AsCallError(e) is { Reason: ClaimReasons.ClaimNotFound or ClaimReasons.WorkNotFound } error)
+            {
+                // This answer is final, but RetryAsync would treat it as an outage.
+                notFound = error;
+                return default!;
+            }
         }
     }
 

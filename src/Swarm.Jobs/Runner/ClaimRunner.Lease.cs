@@ -373,7 +373,7 @@ internal sealed partial class ClaimRunner
                 .Where(static p => !IsQuarantine(p))
                 .Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
         ];
-        problems.AddRange(Waits.FindEndless(_runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
+        problems.AddRange(Waits.FindEndless(_work, _runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
         if (
             !HostStarted.IsCancellationRequested
             && _clock.Now - _startedAt >= MaxApplicationStartTime

@@ -17,7 +17,10 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     private const int MaxKeysInHandover = 250;
 
-    private readonly Dictionary<string, StartQueue> _work = work.ToDictionary(static w => w.Offer.Work, static w => new StartQueue(w));
+    // A job waits here only behind handlers that have lost their claims. They may never return, and another host may be free.
+    private static readonly TimeSpan MaxJobWait = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<string, StartQueue> _work = CreateStartQueues(work);
     private readonly Dictionary<string, ClaimRun> _assigned = new(StringComparer.Ordinal);
     private readonly HashSet<ClaimRun> _executing = [];
     private readonly HashSet<ClaimRun> _stopping = [];
@@ -208,6 +211,11 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             }
         }
 
+        foreach (StartQueue queue in _work.Values.Where(static q => q.Work.Rules.IsJob && q.Waiting.Count > 0))
+        {
+            ReturnBlockedJobs(queue, now);
+        }
+
         foreach (ClaimRun run in _shortJobs.Where(run => now - run.StartingSince >= LeaseTimes.LongRunTime).ToList())
         {
             _shortJobs.Remove(run);
@@ -274,6 +282,37 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
+    // A job counts as starting until its handler returns, so sharing these collections enforces the concurrency of its queue.
+    private static Dictionary<string, StartQueue> CreateStartQueues(IEnumerable<ClaimWork> all)
+    {
+        var byWork = new Dictionary<string, StartQueue>(StringComparer.Ordinal);
+        var byQueue = new Dictionary<string, StartQueue>(StringComparer.Ordinal);
+        foreach (ClaimWork each in all)
+        {
+            var queue = new StartQueue(each, new Queue<ClaimRun>(), []);
+            if (each.Rules.IsJob && !byQueue.TryAdd(each.Offer.GetQueueName(), queue))
+            {
+                queue = byQueue[each.Offer.GetQueueName()] with { Work = each };
+            }
+
+            byWork.Add(each.Offer.Work, queue);
+        }
+
+        return byWork;
+    }
+
+    private void ReturnBlockedJobs(StartQueue queue, DateTimeOffset now)
+    {
+        while (queue.Waiting.TryPeek(out ClaimRun? run) && (_handoverAt is not null || now - run.AssignedAt >= MaxJobWait))
+        {
+            queue.Waiting.Dequeue();
+            if (run.Stage == RunStage.Queued)
+            {
+                Release(run, isHostFull: true);
+            }
+        }
+    }
+
     private bool HasGraceEnded(ClaimWork work, DateTimeOffset now) =>
         work.Rules.IsHeldByCaller
             ? now >= _shutdownAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelLocks
@@ -308,7 +347,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
                 // This host has stopped the job during an outage, and reports its end.
                 return;
             }
-            run = new ClaimRun(id, claim, queue.Work);
+            run = new ClaimRun(id, claim, queue.Work) { AssignedAt = now };
             _assigned.Add(id, run);
             queue.Waiting.Enqueue(run);
         }
@@ -372,21 +411,16 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
-    private void Release(ClaimRun run)
+    private void Release(ClaimRun run, bool isHostFull = false)
     {
         run.SetGone();
         run.Stage = RunStage.Ended;
-        Outputs.Enqueue(new RunOutput.Report(run, run.CreateRelease()));
+        ClaimCommand report = run.CreateRelease();
+        report.Released.IsHostFull = isHostFull;
+        Outputs.Enqueue(new RunOutput.Report(run, report));
     }
 
-    private sealed class StartQueue(ClaimWork work)
-    {
-        public ClaimWork Work => work;
-
-        public Queue<ClaimRun> Waiting { get; } = new();
-
-        public HashSet<ClaimRun> Starting { get; } = [];
-    }
+    private sealed record StartQueue(ClaimWork Work, Queue<ClaimRun> Waiting, HashSet<ClaimRun> Starting);
 }
 
 /// <summary>An output of <see cref="ClaimRunsMachine"/>.</summary>

@@ -12,11 +12,14 @@ internal abstract class ClaimWork(WorkOffer offer)
 
     public RunRules Rules { get; } = RunRules.Of(ClaimIds.GetKind(offer.Work).GetValueOrDefault());
 
+    /// <summary>Gets or sets the same code under its former names. Set once, during registration.</summary>
+    public IReadOnlyList<ClaimWork> Aliases { get; set; } = [];
+
     /// <summary>Gets whether this host runs the work. Otherwise it only calls it.</summary>
     public virtual bool IsOffered => true;
 
     /// <summary>Gets the number of runs that can be starting. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.</summary>
-    public virtual int MaxStarting => int.MaxValue;
+    public virtual int MaxStarting => Rules.IsJob ? (int)Offer.Concurrency : int.MaxValue;
 
     /// <summary>Gets the longest time for which a run continues after the host has begun to stop.</summary>
     public virtual TimeSpan ShutdownGrace => TimeSpan.Zero;

@@ -22,7 +22,11 @@ internal sealed class LongWaits
     public void Remove(object call) => _waits.TryRemove(call, out _);
 
     /// <summary>Describes the waits that cannot end on this host. Call it in the mailbox of the runs.</summary>
-    public IEnumerable<(string Key, string Text)> FindEndless(IReadOnlyCollection<ClaimRun> executing, bool isStarting)
+    public IEnumerable<(string Key, string Text)> FindEndless(
+        IEnumerable<ClaimWork> work,
+        IReadOnlyCollection<ClaimRun> executing,
+        bool isStarting
+    )
     {
         if (_waits.IsEmpty)
         {
@@ -49,7 +53,9 @@ internal sealed class LongWaits
                 .Select(static w => (w.Caller!, w.Wanted))
                 .OrderBy(static w => w.Item1.Id, StringComparer.Ordinal),
         ];
-        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, waits, executing)) is ({ } caller, { } wanted))
+        Dictionary<string, string> queues = work.Where(static w => w.Rules.IsJob)
+            .ToDictionary(static w => w.Offer.Work, static w => w.Offer.GetQueueName(), StringComparer.Ordinal);
+        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, waits, executing, queues)) is ({ } caller, { } wanted))
         {
             string cause =
                 wanted.Work == ClaimIds.Locks
@@ -58,11 +64,11 @@ internal sealed class LongWaits
             yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
         }
 
-        foreach (ClaimWork queue in FindBlockedQueues(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks)))
+        foreach (WorkOffer offer in FindBlockedQueues(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks), queues))
         {
             yield return (
-                $"places {queue.Offer.Work}",
-                $"all {queue.Offer.Concurrency} handlers of {ClaimIds.Describe(queue.Offer.Work)} on this host wait for jobs that need their "
+                $"places {offer.GetQueueName()}",
+                $"all {offer.Concurrency} handlers of the queue '{offer.GetQueueName()}' on this host wait for jobs that need their "
                     + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited jobs "
                     + "a queue of their own"
             );
@@ -73,7 +79,8 @@ internal sealed class LongWaits
         ClaimRun caller,
         Claim wanted,
         List<(ClaimRun Caller, Claim Wanted)> waits,
-        IReadOnlyCollection<ClaimRun> executing
+        IReadOnlyCollection<ClaimRun> executing,
+        Dictionary<string, string> queues
     )
     {
         Claim own = caller.Claim;
@@ -81,11 +88,13 @@ internal sealed class LongWaits
         {
             bool hasOnlyPlace =
                 wanted.Explanation.WaitReason == WaitReason.Limit
+                && queues.GetValueOrDefault(wanted.Work) == caller.Work.Offer.GetQueueName()
                 && caller.Work.Offer.Limits is { } limits
                 && (limits.Total == 1 || (limits.PerPartition == 1 && wanted.Job.Partition == own.Job.Partition));
             bool isInSameGroup = own.Job.Group.Length > 0 && wanted.Job.Group == own.Job.Group;
             return wanted.Job.After == ClaimIds.Of(own)
-                || (wanted.Work == own.Work && (wanted.Key == own.Key || isInSameGroup || hasOnlyPlace));
+                || hasOnlyPlace
+                || (wanted.Work == own.Work && (wanted.Key == own.Key || isInSameGroup));
         }
 
         var seen = new HashSet<ClaimRun>();
@@ -101,27 +110,30 @@ internal sealed class LongWaits
     }
 
     // All places of such a queue wait, and its handlers wait for a free place of it, perhaps through the handlers of other queues.
-    private static IEnumerable<ClaimWork> FindBlockedQueues(List<(ClaimRun Caller, Claim Wanted)> waits)
+    private static IEnumerable<WorkOffer> FindBlockedQueues(List<(ClaimRun Caller, Claim Wanted)> waits, Dictionary<string, string> queues)
     {
-        ILookup<string, Claim> wantedBy = waits.ToLookup(static wait => wait.Caller.Claim.Work, static wait => wait.Wanted);
+        ILookup<string, Claim> wantedBy = waits.ToLookup(wait => GetQueue(wait.Caller.Claim), static wait => wait.Wanted);
         return waits
             .Select(static wait => wait.Caller)
             .Distinct()
-            .CountBy(static run => run.Work)
-            .Where(queue => queue.Value >= queue.Key.Offer.Concurrency && NeedsOwnPlace(queue.Key.Offer.Work))
-            .Select(static queue => queue.Key);
+            .GroupBy(run => GetQueue(run.Claim), static run => run.Work.Offer)
+            .Where(queue => queue.Count() >= queue.First().Concurrency && NeedsOwnPlace(queue.Key))
+            .Select(static queue => queue.First());
+
+        // A kind that this host does not run needs none of its concurrency.
+        string GetQueue(Claim job) => queues.GetValueOrDefault(job.Work, job.Work);
 
         bool NeedsOwnPlace(string queue)
         {
             List<string> reached = [queue];
             for (int i = 0; i < reached.Count; i++)
             {
-                reached.AddRange([.. wantedBy[reached[i]].Select(static claim => claim.Work).Except(reached)]);
+                reached.AddRange([.. wantedBy[reached[i]].Select(GetQueue).Except(reached)]);
             }
 
             return reached
                 .SelectMany(other => wantedBy[other])
-                .Any(claim => claim.Work == queue && claim.Explanation.WaitReason == WaitReason.NoCapacity);
+                .Any(claim => GetQueue(claim) == queue && claim.Explanation.WaitReason == WaitReason.NoCapacity);
         }
     }
 }

@@ -43,7 +43,7 @@ internal static class WorkOptions
 
     private static void CheckName<T>(IServiceProvider services, string? written)
     {
-        string[] names = [.. services.GetServices<Name<T>>().Select(static known => known.Text)];
+        string[] names = [.. services.GetServices<Name<T>>().Select(static known => known.Text).Distinct()];
         if (written is { Length: > 0 } && !names.Contains(written, StringComparer.OrdinalIgnoreCase))
         {
             string problem =

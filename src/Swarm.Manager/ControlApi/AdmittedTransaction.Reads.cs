@@ -61,4 +61,6 @@ internal sealed partial class AdmittedTransaction
     public IEnumerable<Service> ServicesByPublishedPort(uint port) => tx.ServicesByPublishedPort(port);
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => tx.ResourcesByKind(kind);
+
+    public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) => tx.ResourcesByKind(kind, idPrefix);
 }

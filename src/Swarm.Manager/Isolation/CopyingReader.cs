@@ -73,6 +73,8 @@ internal class CopyingReader(IStoreReader state) : IStoreReader
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => CopyAll(state.ResourcesByKind(kind));
 
+    public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) => CopyAll(state.ResourcesByKind(kind, idPrefix));
+
     /// <summary>Copies an object on its way into the store, keeping track of the version it was read from.</summary>
     protected static T CopyForWrite<T>(T o)
         where T : class, IStoreObject

@@ -62,7 +62,7 @@ internal static class NodeConfiguration
     public static IEnumerable<string> Keys => Setters.Keys;
 
     /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
-    public static void Read(IConfiguration configuration, SwarmNodeOptions options, params string[] featureSections)
+    public static void Bind(IConfiguration configuration, SwarmNodeOptions options, params string[] featureSections)
     {
         var setters = new Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>>(Setters, StringComparer.OrdinalIgnoreCase);
         foreach (string section in featureSections)
@@ -70,7 +70,7 @@ internal static class NodeConfiguration
             setters[section] = static (_, _) => { };
         }
 
-        Bind(configuration, options, setters);
+        ConfigurationReader.Bind(configuration, options, setters);
     }
 
     /// <summary>Checks whether a name is a top-level key that the node does not use.</summary>

@@ -10,9 +10,12 @@ public sealed class EnqueuedJob<TJob>
     /// <summary>Gets the job as its handler would get it: it was converted to JSON and back.</summary>
     public required TJob Job { get; init; }
 
-    /// <summary>Gets its options. <see cref="EnqueueOptions.Id"/> is also set if the caller gave none. For a schedule, it is the id of the schedule.</summary>
+    /// <summary>Gets the job id that the enqueue returned, or the schedule id.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>Gets its options. <see cref="EnqueueOptions.UniqueKey"/> is null if the caller set none.</summary>
     public required EnqueueOptions Options { get; init; }
 
-    /// <summary>Gets the planned times, if the application has set a schedule with this job. Otherwise null.</summary>
+    /// <summary>Gets the cron expression, if the application has set a schedule with this job. Otherwise null.</summary>
     public string? Cron { get; init; }
 }

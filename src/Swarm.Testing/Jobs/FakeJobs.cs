@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Jobs;
+using Change = Swarm.Api.Ext.ClaimResult.Types.Change;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Testing;
@@ -10,7 +11,7 @@ namespace Swarm.Testing;
 /// Receives the jobs of an application instead of a cluster, and runs them when the test says so. <c>AddFakeJobs</c> adds it to dependency
 /// injection. Thread-safe.
 /// </summary>
-/// <remarks>It has no delays, retries, limits or unique ids. To test these, use <see cref="TestCluster"/>.</remarks>
+/// <remarks>It has no delays, retries, limits or unique keys. To test these, use <see cref="TestCluster"/>.</remarks>
 public sealed class FakeJobs
 {
     internal const string NeedsCluster =
@@ -22,6 +23,7 @@ public sealed class FakeJobs
     private readonly HashSet<string> _closedBatches = [];
     private readonly List<Claim> _succeeded = [];
     private readonly List<Claim> _failed = [];
+    private readonly List<Claim> _canceled = [];
 
     internal FakeJobs(IServiceProvider services)
     {
@@ -47,6 +49,7 @@ public sealed class FakeJobs
                     jobs.Add(
                         new()
                         {
+                            Id = command.SetSchedule is null ? ToJobId(ClaimIds.Of(command))! : command.ScheduleId,
                             Job = job,
                             Options = ReadOptions(command),
                             Cron = command.SetSchedule?.Rule.Expression,
@@ -60,7 +63,7 @@ public sealed class FakeJobs
     }
 
     /// <summary>Runs one attempt of a job, with all middleware of the enqueue and of the attempt. The job is not in <see cref="GetEnqueued"/>.</summary>
-    /// <typeparam name="TJob">The type that selects the queue.</typeparam>
+    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
     /// <param name="options">Its options, such as the headers. Default: none.</param>
     /// <param name="cancellationToken">The token of the handler.</param>
     /// <returns>The attempt, with the result. The task has the exception of the handler.</returns>
@@ -72,8 +75,8 @@ public sealed class FakeJobs
     }
 
     /// <summary>
-    /// Runs each enqueued job that has not run yet, once, in their order. So do the jobs that these add. A job waits for its predecessor and
-    /// for its batch, which must be closed.
+    /// Runs each enqueued job that has not run yet, once, in their order. So do the jobs that these add. A job waits until its
+    /// predecessor has succeeded here, and for its batch, which must be closed.
     /// </summary>
     /// <param name="cancellationToken">The token of the handlers.</param>
     /// <returns>The number of jobs. The task has the first exception of a handler: that job has failed for good, and the others still wait.</returns>
@@ -115,28 +118,64 @@ public sealed class FakeJobs
         return claim;
     }
 
-    private static EnqueueOptions ReadOptions(ClaimCommand command)
+    private EnqueueOptions ReadOptions(ClaimCommand command)
     {
         JobSpec job = GetSpec(command);
         ClaimCommand.Types.Enqueue enqueue = command.Enqueue ?? new();
         return new EnqueueOptions
         {
-            Id = command.SetSchedule is null ? command.Key : command.ScheduleId,
-            IfExists = (ExistingJob)enqueue.IfExists,
+            UniqueKey = command.Enqueue is null || job.IsKeyGenerated ? null : command.Key,
+            UniqueUntil = (UniqueUntil)enqueue.UniqueUntil,
+            OnConflict = enqueue.ReplacesWaiting ? OnConflict.Replace : OnConflict.Keep,
             Group = job.Group.Length == 0 ? null : job.Group,
             Partition = job.Partition.Length == 0 ? null : job.Partition,
             Priority = (JobPriority)job.Priority,
             Delay = TimeSpan.FromMilliseconds(job.DelayMs),
             RunAt = job.RunAtMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
-            After = ReadReference(enqueue.After),
-            Batch = ReadReference(enqueue.Batch),
+            After = ToJobId(enqueue.After),
+            Batch = ToJobId(enqueue.Batch) is { } batch ? _services.GetRequiredService<IJobBatches>().Get(batch) : null,
             Headers = JobHeaders.Parser.ParseFrom(job.Headers).Values,
         };
     }
 
-    private static JobReference? ReadReference(string claimId) => claimId.Split('/', 3) is [_, var queue, var id] ? new(queue, id) : null;
+    private static string? ToJobId(string claimId) => claimId.Split('/', 3) is [_, var kind, var key] ? JobId.Create(kind, key) : null;
 
-    private static uint Count(List<Claim> jobs, Claim batch) => (uint)jobs.Count(claim => claim.Job.Batch == ClaimIds.Of(batch));
+    private static uint Count(List<Claim> jobs, string batch) => (uint)jobs.Count(claim => claim.Job.Batch == batch);
+
+    private BatchRecord? FindBatch(string id)
+    {
+        if (!_commands.Exists(command => command.Enqueue is { WaitsForBatch: true } && ClaimIds.Of(command) == id))
+        {
+            return null;
+        }
+
+        var ended = new BatchRecord.Types.Counts
+        {
+            Succeeded = Count(_succeeded, id),
+            Failed = Count(_failed, id),
+            Cancelled = Count(_canceled, id),
+        };
+        return new BatchRecord
+        {
+            Open = (uint)_commands.Count(command => command.Enqueue?.Batch == id) - ended.Succeeded - ended.Failed - ended.Cancelled,
+            Ended = ended,
+            IsClosed = _closedBatches.Contains(id),
+        };
+    }
+
+    private Change CancelBatch(string id)
+    {
+        if (FindBatch(id) is null)
+        {
+            return Change.NotFound;
+        }
+
+        _closedBatches.Add(id);
+        _canceled.AddRange(_waiting.FindAll(IsInBatch));
+        return _waiting.RemoveAll(IsInBatch) > 0 ? Change.Changed : Change.Unchanged;
+
+        bool IsInBatch(Claim job) => job.Job.Batch == id || ClaimIds.Of(job) == id;
+    }
 
     private Claim Trigger(string scheduleId, string jobId)
     {
@@ -155,7 +194,7 @@ public sealed class FakeJobs
         {
             Claim? next = _waiting.Find(claim =>
                 (!claim.Job.WaitsForBatch || _closedBatches.Contains(ClaimIds.Of(claim)))
-                && !_failed.Exists(other => claim.Job.After == ClaimIds.Of(other))
+                && (claim.Job.After.Length == 0 || _succeeded.Exists(other => claim.Job.After == ClaimIds.Of(other)))
                 && !_waiting.Exists(other =>
                     other.Job.Batch == ClaimIds.Of(claim) || (claim.Job.After.Length > 0 && claim.Job.After == ClaimIds.Of(other))
                 )
@@ -163,9 +202,7 @@ public sealed class FakeJobs
             if (next is not null)
             {
                 _waiting.Remove(next);
-                next.Job.BatchCounts = next.Job.WaitsForBatch
-                    ? new() { Succeeded = Count(_succeeded, next), Failed = Count(_failed, next) }
-                    : null;
+                next.Job.BatchCounts = next.Job.WaitsForBatch ? FindBatch(ClaimIds.Of(next))?.Ended : null;
             }
 
             return next;
@@ -175,8 +212,7 @@ public sealed class FakeJobs
     internal sealed class ListSink(FakeJobs jobs) : JobSink, IJobOutboxObserver
     {
         // No relay runs without a node. SendAsync completes synchronously.
-        public void OnSaved(ReadOnlyMemory<byte> payload) =>
-            _ = SendAsync(ClaimCommand.Parser.ParseFrom(payload.Span), CancellationToken.None);
+        public void OnSaved(OutboxJob job) => _ = jobs.Pipeline.RelayAsync(job);
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
@@ -185,15 +221,16 @@ public sealed class FakeJobs
                 switch (command.ActionCase)
                 {
                     case ClaimAction.Enqueue
-                        when jobs._succeeded.Concat(jobs._failed).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
+                        when jobs._succeeded.Concat(jobs._failed).Concat(jobs._canceled).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             "the batch has ended, so it accepts no more jobs"
                         );
-                    case ClaimAction.SetSchedule when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
+                    case ClaimAction.SetSchedule or ClaimAction.RemoveSchedule
+                        when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
-                            $"the code has the schedule '{command.ScheduleId}'. Use another id"
+                            $"the schedule '{command.ScheduleId}' is declared with AddSchedule. Change or remove that call"
                         );
                     case ClaimAction.Enqueue:
                         jobs._commands.Add(command);
@@ -203,6 +240,8 @@ public sealed class FakeJobs
                         jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
                         jobs._commands.Add(command);
                         break;
+                    case ClaimAction.RemoveSchedule when !jobs._commands.Exists(other => other.ScheduleId == command.ScheduleId):
+                        return Task.FromResult(new ClaimResult { Change = ClaimResult.Types.Change.NotFound });
                     case ClaimAction.RemoveSchedule:
                         jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
                         break;
@@ -211,6 +250,10 @@ public sealed class FakeJobs
                     case ClaimAction.CloseBatch:
                         jobs._closedBatches.Add(ClaimIds.Of(command));
                         break;
+                    case ClaimAction.GetBatch:
+                        return Task.FromResult(new ClaimResult { Batch = jobs.FindBatch(ClaimIds.Of(command)) });
+                    case ClaimAction.CancelBatch:
+                        return Task.FromResult(new ClaimResult { Change = jobs.CancelBatch(ClaimIds.Of(command)) });
                     default:
                         throw new InvalidOperationException($"The call cannot work, because {NeedsCluster}.");
                 }

@@ -15,14 +15,14 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await TestCluster.StartAsync(new() { Workers = 0, ConfigureNode = static node => node.AddJobQueue<Mail, Handler>() });
+        _cluster = await TestCluster.StartAsync(new() { Workers = 0, ConfigureNode = static node => node.AddJob<Mail, Handler>() });
         await _cluster
             .Leader.Services.GetRequiredService<IJobClient>()
-            .EnqueueManyAsync(Enumerable.Range(1, 8).Select(static i => new Mail(i)), static m => new() { Id = $"m{m.Order}" });
-        await _cluster.Leader.Services.GetRequiredService<JobSchedules>().SetAsync("leap", "0 0 29 2 *", new Mail(0));
-        await _cluster.Client.Work.TriggerScheduleAsync("leap");
+            .EnqueueManyAsync(Enumerable.Range(1, 8).Select(static i => new Mail(i)), static m => new() { UniqueKey = $"m{m.Order}" });
+        await _cluster.Leader.Services.GetRequiredService<IJobSchedules>().SetAsync("leap", "0 0 29 2 *", new Mail(0));
+        await _cluster.Client.Schedules.TriggerAsync("leap");
         await Eventually.TrueAsync("all jobs have ended", async () =>
-            (await _cluster.Client.JobHistory.GetReportAsync()).Queues[0].Total.Attempts == 9
+            await _cluster.Client.Jobs.GetStatisticsAsync(TimeSpan.FromHours(1)) is [{ SucceededInPeriod: 6, FailedInPeriod: 3 }]
         );
     }
 
@@ -36,14 +36,14 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
 
         string[] ids = (first.Output + second.Succeeded().Output).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal((6, 6), (ids.Length, ids.Distinct().Count()));
-        Assert.Equal("m7\n", (await CtlAsync("jobs", "mail", "--state", "failed", "--error", "ORDER 7", "--since", "1h", "-q")).Output);
+        Assert.Equal("mail:m7\n", (await CtlAsync("jobs", "mail", "--state", "failed", "--error", "ORDER 7", "--since", "1h", "-q")).Output);
     }
 
     [Fact]
     public async Task Failures_AndOneJob_NameTheCause_WithoutControlCharacters()
     {
         string groups = (await CtlAsync("failures")).Succeeded().Output;
-        string job = (await CtlAsync("job", "mail", "m7")).Succeeded().Output;
+        string job = (await CtlAsync("job", "mail:m7")).Succeeded().Output;
 
         Assert.Matches(@"\nmail +FAILED +3 .*IOException: no order \d", groups);
         Assert.Matches(
@@ -64,9 +64,30 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Queue_IsPausedAndResumed_ShowsInTheList()
+    {
+        (await CtlAsync("pause", "--queue", "default")).Succeeded();
+        Assert.Matches(@"\njob +mail .* queue +default", (await CtlAsync("ls")).Output);
+
+        (await CtlAsync("resume", "--queue", "default")).Succeeded();
+        Assert.Matches(@"\njob +mail .* no +default", (await CtlAsync("ls")).Output);
+    }
+
+    [Fact]
+    public async Task Schedule_WithoutANextOccurrence_ShowsNever()
+    {
+        await _cluster.Leader.Services.GetRequiredService<IJobSchedules>().SetAsync("off", "0 0 31 2 *", new Mail(0));
+
+        await Eventually.TrueAsync("the schedule is planned", async () =>
+            (await CtlAsync("schedules", "--prefix", "off")).Output.Contains("Never", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task UnknownNames_AreErrors()
     {
-        (await CtlAsync("jobs", "post")).FailedWith("there is no queue");
+        (await CtlAsync("jobs", "post")).FailedWith("there is no job kind");
+        (await CtlAsync("job", "m7")).FailedWith("is not a job ID");
         (await CtlAsync("job", "mail", "m99")).FailedWith("has no job 'm99'");
         (await CtlAsync("schedules", "lea")).FailedWith("does not exist");
     }

@@ -18,7 +18,7 @@ public sealed class WorkCommandTests
         await using TestManager manager = await StartAsync();
         var client = new SwarmClient(manager.Invoker.Intercept(new FirstAttempt(static send => send())), manager.Time);
 
-        await client.Work.DeleteAsync("mail", "b", TestContext.Current.CancellationToken);
+        Assert.Equal(JobChangeOutcome.Changed, await client.Jobs.DeleteAsync("mail:b", TestContext.Current.CancellationToken));
 
         Assert.DoesNotContain("b", (await manager.CtlAsync("work", "ps", "mail", "-q")).Succeeded().Output.Split('\n'));
     }
@@ -31,9 +31,9 @@ public sealed class WorkCommandTests
 
         Assert.Equal(
             """
-            Kind    Name     Hosts  Waiting  Running  Failed  Paused
+            Type    Name     Hosts  Waiting  Running  Failed  Paused
             ----    ----     -----  -------  -------  ------  ------
-            queue   mail     0      1        0        2       yes
+            job     mail     0      1        0        2       yes
             key     billing  0      0        0        0       no
             leader  billing  1      0        1        0       no
             lock    locks    0      1        1        0       no
@@ -132,24 +132,27 @@ public sealed class WorkCommandTests
         string second = (await manager.CtlAsync("work", "run", "report")).Succeeded().Output.Trim();
 
         Assert.NotEqual(first, second);
-        Claim request = await manager.Client.Work.GetClaimAsync("report", second, TestContext.Current.CancellationToken);
+        Assert.True(JobId.TryParse(second, out _, out string? key));
+        Claim request = await manager.Client.Work.GetClaimAsync("report", key, TestContext.Current.CancellationToken);
         Assert.Equal(("schedule/report", 3_600_000L, 0), (request.Job.Group, request.Job.KeepMs, request.Job.Arguments.Length));
     }
 
     [Theory]
     [InlineData("work ps other", "the work 'other' does not exist")]
     [InlineData("work ps billing", "Use key/billing or leader/billing")]
-    [InlineData("work retry mail x", "has no job 'x'")]
+    [InlineData("work retry mail x", "the job 'mail:x' does not exist")]
     [InlineData("work retry mail b --failed", "not both")]
     [InlineData("work delete mail b --failed", "not both")]
     [InlineData("work cancel key/billing x", "has no key 'x'")]
-    [InlineData("work cancel mail b", "has already ended")]
-    [InlineData("work delete mail x", "has no job 'x'")]
+    [InlineData("work cancel mail b", "has already completed")]
+    [InlineData("work cancel post:b", "the job 'post:b' does not exist")]
+    [InlineData("work retry mail:a", "waiting without a delay")]
+    [InlineData("work delete mail x", "the job 'mail:x' does not exist")]
     [InlineData("work delete locks import", "You can revoke")]
     [InlineData("work revoke mail", "the key is missing")]
     [InlineData("work revoke mail a", "has no holder")]
     [InlineData("work revoke locks x", "nobody holds the lock 'x'")]
-    [InlineData("work run mail", "has no schedule")]
+    [InlineData("work run mail", "the schedule 'mail' does not exist")]
     [InlineData("work rm leader/billing", "a host has")]
     [InlineData("work rm mail", "--force")]
     [InlineData("work rm leader/billing --force", "a host has")]
@@ -163,6 +166,7 @@ public sealed class WorkCommandTests
     [Theory]
     [InlineData("retry mail b", "mail", "c:FAILED\na:WAITING\nb:WAITING\n")]
     [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\na:CANCELLED\n")]
+    [InlineData("delete mail:b mail:c", "mail", "a:WAITING\n")]
     [InlineData("delete mail b c", "mail", "a:WAITING\n")]
     [InlineData("revoke locks import", "lock/", "import:WAITING\n")]
     [InlineData("revoke leader/billing", "leader/billing", ":WAITING\n")]
@@ -305,7 +309,7 @@ public sealed class WorkCommandTests
         };
         return work.Split('/')[0] switch
         {
-            "queue" => claim.WithJob(new()),
+            "job" => claim.WithJob(new()),
             "lock" => claim.WithLock(new() { Name = lockName }),
             _ => claim.WithKeyed(new()),
         };

@@ -8,7 +8,7 @@ const time = (minutes) => new Date(Date.UTC(2026, 0, 1) + minutes * minute).toIS
 
 // The history has only the last periods of a report.
 const report = (all, known) => ({
-  from: time(0), now: time(all - 0.5), stepMs: minute, queues: [{ oldest: time(all - 3.5) }],
+  from: time(0), now: time(all - 0.5), stepMs: minute, kinds: [{ oldest: time(all - 3.5) }],
   periods: Array.from({ length: known }, (_, i) => ({ at: time(all - known + i), succeeded: 2, waiting: i })),
 });
 

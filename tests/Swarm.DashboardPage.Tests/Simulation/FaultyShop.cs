@@ -96,9 +96,10 @@ public sealed class FaultyShop : IAsyncLifetime
 
     private void Configure(ISwarmBuilder node)
     {
-        node.AddJobQueue<SendMail, Handlers>(static queue => queue.Retry.MaxRetries = 0)
-            .AddJobQueue<Export, Handlers>(static queue => queue.Limits.PerPartition = 1)
-            .AddJobQueue<Invoices, Handlers>()
+        node.AddJob<SendMail, Handlers>(static job => job.Retry.MaxRetries = 0)
+            .AddJobQueue("bulk", static queue => queue.Limits.MaxConcurrencyPerPartition = 1)
+            .AddJob<Export, Handlers>(static job => job.Queue = "bulk")
+            .AddJob<Invoices, Handlers>()
             .AddKeyedWork<TenantSync>("tenant");
         More(node);
     }
@@ -106,9 +107,9 @@ public sealed class FaultyShop : IAsyncLifetime
     private async Task PlantAsync()
     {
         await Get<IKeySet<TenantSync>>().SetAsync(Enumerable.Range(1, 60).Select(static i => $"tenant-{i}.example"));
-        await Get<JobSchedules>().SetAsync("invoices", "30 2 * * *", new Invoices(), new() { TimeZone = "Asia/Tokyo" });
-        await Get<JobSchedules>().SetAsync("reminders", "0 9 29 2 *", new Invoices());
-        await Cluster.Client.Work.TriggerScheduleAsync("invoices");
+        await Get<IJobSchedules>().SetAsync("invoices", "30 2 * * *", new Invoices(), new() { TimeZone = "Asia/Tokyo" });
+        await Get<IJobSchedules>().SetAsync("reminders", "0 9 29 2 *", new Invoices());
+        await Cluster.Client.Schedules.TriggerAsync("invoices");
         using (new System.Diagnostics.Activity("checkout").Start())
         {
             await Jobs.EnqueueManyAsync(
@@ -116,19 +117,19 @@ public sealed class FaultyShop : IAsyncLifetime
                 static mail =>
                     new()
                     {
-                        Id = $"mail-{mail.Order}",
+                        UniqueKey = $"mail-{mail.Order}",
                         Headers = new Dictionary<string, string> { ["culture"] = "de-AT" },
                     }
             );
         }
 
         await Jobs.EnqueueManyAsync(Enumerable.Range(1, 320).Select(static number => new Export(number)), static export =>
-            new() { Id = $"export-{export.Number}", Partition = export.Number <= 300 ? "globex" : "acme" }
+            new() { UniqueKey = $"export-{export.Number}", Partition = export.Number <= 300 ? "globex" : "acme" }
         );
         await WaitAsync("sendmail", static queue => queue is { Waiting: 0, Running: 0, Failed: 500 });
         await WaitAsync("export", static queue => queue.Running == 2);
         await Eventually.TrueAsync("the invoices have run", async () =>
-            (await Cluster.Client.JobHistory.GetScheduleAsync("invoices")).LastRuns.Count > 0
+            await Cluster.Client.Schedules.FindAsync("invoices") is { LastRun.State: JobState.Succeeded }
         );
     }
 

@@ -104,7 +104,7 @@ public sealed class NodeConfigurationTests
     {
         var options = new SwarmNodeOptions();
         string[] arguments = keys.StartsWith("Secret", StringComparison.Ordinal) ? [keys] : keys.Split(' ');
-        NodeConfiguration.Read(
+        NodeConfiguration.Bind(
             new ConfigurationBuilder().AddCommandLine([.. arguments.Select(static key => "Swarm:" + key)]).Build().GetSection("Swarm"),
             options
         );

@@ -117,7 +117,7 @@ public sealed class SwarmNodeOptionsTests
             .ToDictionary(static pair => pair[0].Replace("__", ":", StringComparison.Ordinal), static string? (pair) => pair[1]);
         var options = new SwarmNodeOptions();
 
-        NodeConfiguration.Read(new ConfigurationBuilder().AddInMemoryCollection(variables).Build().GetSection("Swarm"), options);
+        NodeConfiguration.Bind(new ConfigurationBuilder().AddInMemoryCollection(variables).Build().GetSection("Swarm"), options);
 
         options.Validate();
         Assert.Equal(["app-1", "app-2", "app-3"], options.Peers);

@@ -18,7 +18,7 @@ public sealed class FakeJobsTests : IDisposable
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder
             .Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
-            .AddJobQueue<Mail, Handler>()
+            .AddJob<Mail, Handler>()
             .AddSchedule<Nightly>("nightly", "@daily")
             .AddJobMiddleware<Signature>()
             .AddLocks();
@@ -40,11 +40,11 @@ public sealed class FakeJobsTests : IDisposable
         await _host.StartAsync();
 
         await Get<IJobClient>().EnqueueAsync(new Mail("a"), new() { Delay = TimeSpan.FromDays(1), Partition = "acme" });
-        await Get<JobSchedules>().SetAsync("digest", "@daily", new Mail("b"));
+        await Get<IJobSchedules>().SetAsync("digest", "@daily", new Mail("b"));
 
         IReadOnlyList<EnqueuedJob<Mail>> mails = Fake.GetEnqueued<Mail>();
         Assert.True(
-            mails is [{ Job.To: "a", Options: { Delay.Days: 1, Partition: "acme" }, Cron: null }, { Options.Id: "digest", Cron: "@daily" }]
+            mails is [{ Job.To: "a", Options: { Delay.Days: 1, Partition: "acme" }, Cron: null }, { Id: "digest", Cron: "@daily" }]
         );
         Assert.Equal("yes", mails[0].Options.Headers!["signed"]);
         Assert.Empty(_ran);
@@ -70,12 +70,12 @@ public sealed class FakeJobsTests : IDisposable
     [Fact]
     public async Task RunAll_RunsABatchBeforeItsJob_AndThatBeforeItsFollower()
     {
-        EnqueueResult batch = await Get<JobBatches>().StartAsync(new Mail("end"));
-        await Get<IJobClient>().EnqueueAsync(new Mail("follower"), new() { After = batch });
+        JobBatch batch = await Get<IJobBatches>().StartAsync(new Mail("end"));
+        await Get<IJobClient>().EnqueueAsync(new Mail("follower"), new() { After = batch.Id });
         await Get<IJobClient>().EnqueueAsync(new Mail("parent"), new() { Batch = batch });
         Assert.Equal(2, await Fake.RunAllAsync());
 
-        await Get<JobBatches>().CloseAsync(batch);
+        await batch.CloseAsync();
         Assert.Equal(2, await Fake.RunAllAsync());
 
         Assert.Equal(["parent", "child", "end2", "follower"], _ran);
@@ -85,22 +85,23 @@ public sealed class FakeJobsTests : IDisposable
     public async Task FailedJob_HoldsBackItsFollower_AndAnEndedBatchAcceptsNoJob()
     {
         IJobClient jobs = Get<IJobClient>();
-        EnqueueResult batch = await Get<JobBatches>().StartAsync(new Mail("end"));
-        await jobs.EnqueueAsync(new Mail("follower"), new() { After = await jobs.EnqueueAsync(new Mail("bad"), new() { Batch = batch }) });
-        await Get<JobBatches>().CloseAsync(batch);
+        JobBatch batch = await Get<IJobBatches>().StartAsync(new Mail("end"));
+        EnqueueResult bad = await jobs.EnqueueAsync(new Mail("bad"), new() { Batch = batch });
+        await jobs.EnqueueAsync(new Mail("follower"), new() { After = bad.Id });
+        await batch.CloseAsync();
 
         await Assert.ThrowsAsync<PermanentJobException>(() => Fake.RunAllAsync());
         await Fake.RunAllAsync();
 
         Assert.Equal(["end0"], _ran);
         await Assert.ThrowsAsync<Core.SwarmException>(() => jobs.EnqueueAsync(new Mail("late"), new() { Batch = batch }));
-        await Assert.ThrowsAsync<Core.SwarmException>(() => Get<JobSchedules>().SetAsync("nightly", "@daily", new Mail("a")));
+        await Assert.ThrowsAsync<Core.SwarmException>(() => Get<IJobSchedules>().SetAsync("nightly", "@daily", new Mail("a")));
     }
 
     [Fact]
     public async Task Schedules_AreTriggered_ReplacedAndRemoved()
     {
-        JobSchedules schedules = Get<JobSchedules>();
+        IJobSchedules schedules = Get<IJobSchedules>();
         await schedules.SetAsync("digest", "@daily", new Mail("old"));
         await schedules.SetAsync("digest", "@daily", new Mail("new"));
         await schedules.TriggerAsync("digest");
@@ -127,6 +128,20 @@ public sealed class FakeJobsTests : IDisposable
         Assert.Contains("Add [JsonDerivedType] to Attachment", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task CanceledBatch_AndContinuationOfAMissingJob_NeverRun()
+    {
+        JobBatch batch = await Get<IJobBatches>().StartAsync(new Mail("end"));
+        await Get<IJobClient>().EnqueueAsync(new Mail("member"), new() { Batch = batch });
+        await Get<IJobClient>().EnqueueAsync(new Mail("orphan"), new() { After = "mail:typo" });
+        Assert.True(await batch.GetProgressAsync() is { Pending: 1, Canceled: 0 });
+
+        Assert.Equal(JobChangeOutcome.Changed, await batch.CancelAsync());
+
+        Assert.Equal(0, await Fake.RunAllAsync());
+        Assert.True(await batch.GetProgressAsync() is { Pending: 0, Canceled: 1 });
+    }
+
     private T Get<T>()
         where T : notnull => _host.Services.GetRequiredService<T>();
 
@@ -136,9 +151,9 @@ public sealed class FakeJobsTests : IDisposable
 
     private sealed record Mail(string To, Attachment? Attachment = null);
 
-    private sealed class Nightly(List<string> ran) : IJobHandler<EmptyJob>
+    private sealed class Nightly(List<string> ran) : IJobHandler
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken)
         {
             ran.Add(attempt.ScheduleId!);
             return Task.CompletedTask;
@@ -149,12 +164,12 @@ public sealed class FakeJobsTests : IDisposable
     {
         public override Task<EnqueueResult> EnqueueAsync(
             EnqueueContext context,
-            Func<Task<EnqueueResult>> next,
+            Func<EnqueueContext, CancellationToken, Task<EnqueueResult>> next,
             CancellationToken cancellationToken
         )
         {
             context.Headers["signed"] = "yes";
-            return next();
+            return next(context, cancellationToken);
         }
     }
 

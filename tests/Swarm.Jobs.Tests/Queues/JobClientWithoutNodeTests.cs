@@ -57,7 +57,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         await AssertDeniedAsync(() => mails.DeleteAsync("7"));
         await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { Id = "7", IfExists = ExistingJob.Replace }));
         await AssertDeniedAsync(() => program.GetRequiredService<JobBatches>().CloseAsync(new JobReference("mail", "7")));
-        await AssertDeniedAsync(() => program.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("a")));
+        await AssertDeniedAsync(() => program.GetRequiredService<IJobSchedules>().SetAsync("a", "@daily", new Mail("a")));
         await AssertDeniedAsync(() => other.Nodes.ListAsync());
         await AssertDeniedAsync(() => other.Work.ListAsync());
         Assert.True(Assert.Single(await admin.Clients.ListAsync()) is { Restricted: true, ReadOnly: false });
@@ -75,7 +75,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         await host.StartAsync();
         SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
         await host.Services.GetRequiredService<JobQueues>().EnqueueAndWaitAsync(new Mail("secret"), new() { Id = "a" });
-        await host.Services.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("secret"));
+        await host.Services.GetRequiredService<IJobSchedules>().SetAsync("a", "@daily", new Mail("secret"));
         await using SwarmClient reader = SwarmClient.Connect(await admin.Clients.CreateAsync("reader", isReadOnly: true));
 
         Assert.All(await ReadAllAsync(admin), static bytes => Assert.True(bytes.AsSpan().IndexOf("secret"u8) >= 0));

@@ -501,7 +501,7 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.Start(hosts: 1);
 
-        Assert.Equal("there is no queue 'job/nope'", Fails(static h => h.GetReportAsync("nope")));
+        Assert.Equal("there is no job kind 'job/nope'", Fails(static h => h.GetReportAsync("nope")));
         Assert.Equal("the number of periods must be from 1 to 1440", Fails(static h => h.GetReportAsync(periods: 1_441)));
         Assert.Equal("the limit must be from 1 to 1000", Fails(static h => h.ListCausesAsync(limit: -1)));
         Assert.EndsWith("or is older than the history", Fails(static h => h.GetJobAsync("mail", "a")), StringComparison.Ordinal);

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -9,6 +8,15 @@ namespace Swarm.Jobs.Tests;
 /// <summary>Tests a custom outbox built on <see cref="JobPipeline"/>.</summary>
 public sealed class JobPipelineTests : IDisposable
 {
+    private static readonly OutboxJob Valid = new()
+    {
+        FormatVersion = 1,
+        Kind = "mail",
+        Key = "a",
+        Arguments = """{"To":"a"}""",
+        Options = "{}",
+    };
+
     private readonly ClaimWorld _world = new();
 
     public void Dispose() => _world.Dispose();
@@ -16,14 +24,14 @@ public sealed class JobPipelineTests : IDisposable
     [Fact]
     public void Outbox_StoresOneJobAtATime_AndRelayingTwiceRunsEachOnce()
     {
-        List<byte[]> rows = [];
+        List<OutboxJob> rows = [];
         int calls = 0;
         Mail[] mails = [new("a"), new("b")];
         _world.Start(hosts: 1).Call(0, c => GetPipeline(c).CreateOutboxClient(StoreAsync).EnqueueManyAsync(mails));
         _world.RunFor(5);
         Assert.Empty(_world.Mails);
 
-        foreach (byte[] row in rows.Concat(rows))
+        foreach (OutboxJob row in rows.Concat(rows))
         {
             _world.Call(0, c => GetPipeline(c).RelayAsync(row));
             _world.RunFor(5);
@@ -31,29 +39,49 @@ public sealed class JobPipelineTests : IDisposable
 
         Assert.Equal(["a", "b"], _world.Mails.Select(static run => run.To));
 
-        async Task StoreAsync(string queue, byte[] payload, CancellationToken cancellationToken)
+        async Task StoreAsync(OutboxJob job, CancellationToken cancellationToken)
         {
-            Assert.Equal("mail", queue);
+            Assert.Equal("mail", job.Kind);
             Assert.Equal(rows.Count, calls++);
             await Task.Delay(TimeSpan.FromMilliseconds(10), _world.Leader.Host.Time, cancellationToken);
-            rows.Add(payload);
+            rows.Add(job);
         }
     }
 
     [Fact]
-    public void Relay_PayloadIsCorruptOrAnotherCommand_IsRejected()
+    public void Relay_JobIsCorruptOrFromAnotherVersion_IsRejected()
     {
-        byte[][] payloads =
+        OutboxJob[] jobs =
         [
-            [0xff],
-            new ClaimCommand { Work = "job/mail", Pause = new() }.ToByteArray(),
+            Valid with { FormatVersion = 2 },
+            Valid with { Kind = "lock/" },
+            Valid with { Arguments = "{" },
+            Valid with { Options = "null" },
+            Valid with { Options = """{"unknown":1}""" },
+            Valid with { Options = """{"after":"no id"}""" },
         ];
-        _world.Start(hosts: 1);
+        _world.Start(hosts: 1).Call(0, static c => GetPipeline(c).RelayAsync(Valid));
 
-        foreach (byte[] payload in payloads)
+        foreach (OutboxJob job in jobs)
         {
-            Assert.Equal(SwarmErrorCode.InvalidArgument, _world.Fails(0, c => GetPipeline(c).RelayAsync(payload)).Code);
+            Assert.Equal(SwarmErrorCode.InvalidArgument, _world.Fails(0, c => GetPipeline(c).RelayAsync(job)).Code);
         }
+    }
+
+    [Fact]
+    public void FormatVersion1_KeepsItsNames_AndEveryOption()
+    {
+        string options = """
+            {"isKeyGenerated":true,"uniqueUntil":"Started","onConflict":"Replace","group":"g","partition":"p","priority":"High",
+            "delay":"00:00:02","runAt":"2030-01-01T00:00:00+00:00","after":"mail:a/b","headers":{"Tenant":"acme"},"retention":"00:05:00",
+            "maxJobs":9,"traceParent":"t","enqueueId":7}
+            """.ReplaceLineEndings("");
+        OutboxJob job = Valid with { Options = options };
+
+        ClaimCommand command = OutboxFormat.Read(job);
+
+        Assert.True(command.Enqueue is { After: "job/mail/a/b", Job: { DelayMs: 2_000, Priority: 1 } });
+        Assert.Equal(job, OutboxFormat.Write(command));
     }
 
     private static JobPipeline GetPipeline(Caller caller) => caller.Services.GetRequiredService<JobPipeline>();

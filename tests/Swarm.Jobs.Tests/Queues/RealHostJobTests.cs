@@ -158,7 +158,7 @@ public sealed class RealHostJobTests : IDisposable
     private static JobQueueOptions Read(params (string Key, string Value)[] keys)
     {
         var options = new JobQueueOptions();
-        options.Read(
+        options.Bind(
             new ConfigurationBuilder().AddInMemoryCollection(keys.ToDictionary(static k => k.Key, static k => (string?)k.Value)).Build()
         );
         return options;

@@ -28,11 +28,11 @@ public sealed class ScheduleTests : IDisposable
         _world.RunFor(120);
 
         Assert.Equal(["de", "uk"], Started);
-        Assert.Equal(["de@2026-01-01T00:01Z", "uk@2026-01-01T00:01:30Z"], _world.Mails.Select(static run => run.Attempt.JobId));
+        Assert.Equal(["de@2026-01-01T00:01Z", "uk@2026-01-01T00:01:30Z"], _world.Mails.Select(static run => run.Attempt.UniqueKey));
         Assert.True(_world.Mails[0].Attempt is { ScheduleId: "de", Partition: "eu" });
         JobScheduleInfo info = Find("de")!;
-        Assert.Equal(("mail", "1 1 * * *", "Europe/Berlin", null), (info.Queue, info.Cron, info.Options.TimeZone, info.Problem));
-        Assert.Equal(info.LastTime?.AddDays(1), info.NextTime);
+        Assert.Equal(("mail", "1 1 * * *", "Europe/Berlin", null), (info.Kind, info.Cron, info.Options.TimeZone, info.Problem));
+        Assert.Equal(info.LastRun?.ScheduledAt?.AddDays(1), info.NextTime);
         Assert.Empty(_world.Claims("job/mail"));
     }
 
@@ -77,7 +77,7 @@ public sealed class ScheduleTests : IDisposable
     {
         _world.OnMail = static run => run.WorkAsync(2);
         _world.Start(hosts: 1);
-        Set("a", "0 3 * * *", new() { Missed = missed, MaxMissed = 3 });
+        Set("a", "0 3 * * *", new() { Misfire = missed, MaxMisfires = 3 });
 
         Restart(TimeSpan.FromDays(3.5));
 
@@ -89,7 +89,7 @@ public sealed class ScheduleTests : IDisposable
     public void TimeOfEachSecond_AfterAWeekOfOutage_OnlyTheLastOnesRun()
     {
         _world.Start(hosts: 1);
-        Set("a", "* * * * * *", new() { Missed = MisfirePolicy.RunAll, MaxMissed = 5 });
+        Set("a", "* * * * * *", new() { Misfire = MisfirePolicy.RunAll, MaxMisfires = 5 });
 
         Restart(TimeSpan.FromDays(7));
 
@@ -98,11 +98,11 @@ public sealed class ScheduleTests : IDisposable
 
     // quartznet#1020
     [Theory]
-    [InlineData(CronOverlap.Skip, "01 at 60,04 at 240")]
-    [InlineData(CronOverlap.Wait, "01 at 60,03 at 210")]
-    [InlineData(CronOverlap.Replace, "01 at 60,02 at 120,03 at 180,04 at 240")]
-    [InlineData(CronOverlap.Allow, "01 at 60,02 at 120,03 at 180,04 at 240")]
-    public void Time_ComesDuringARun(CronOverlap overlap, string expected)
+    [InlineData(OverlapPolicy.Skip, "01 at 60,04 at 240")]
+    [InlineData(OverlapPolicy.Wait, "01 at 60,03 at 210")]
+    [InlineData(OverlapPolicy.Replace, "01 at 60,02 at 120,03 at 180,04 at 240")]
+    [InlineData(OverlapPolicy.Allow, "01 at 60,02 at 120,03 at 180,04 at 240")]
+    public void Time_ComesDuringARun(OverlapPolicy overlap, string expected)
     {
         _world.OnMail = static run => run.WorkAsync(150);
         _world.Start(hosts: 1);
@@ -117,15 +117,15 @@ public sealed class ScheduleTests : IDisposable
                 _world.Mails.Select(static run => $"{run.Attempt.ScheduledAt:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")
             )
         );
-        Assert.Equal(overlap == CronOverlap.Replace, _world.Mails[0].Stop.IsCancellationRequested);
+        Assert.Equal(overlap == OverlapPolicy.Replace, _world.Mails[0].Stop.IsCancellationRequested);
     }
 
     [Fact]
     public void OverlapsAreAllowed_ButNoJobEnds_TenRun()
     {
         _world.OnMail = static run => run.WorkAsync(1_000);
-        _world.With(static queue => queue.Concurrency = 100).Start(hosts: 1);
-        Set("a", "@every 1s", new() { Overlap = CronOverlap.Allow });
+        WithConcurrency(100).Start(hosts: 1);
+        Set("a", "@every 1s", new() { Overlap = OverlapPolicy.Allow });
 
         _world.RunFor(60);
 
@@ -137,7 +137,7 @@ public sealed class ScheduleTests : IDisposable
     public void Retries_EndWhenTheNextTimeIsDue_AndTheAlertEndsWithTheNextSuccess()
     {
         _world.OnMail = static run => run.Attempt.ScheduledAt!.Value.Minute == 1 ? throw new IOException("no paper") : Task.CompletedTask;
-        _world.With(static queue => queue.Retry.UseJitter = false).Start(hosts: 1);
+        _world.With(static job => job.Retry.UseJitter = false).Start(hosts: 1);
         Set("a", "* * * * *");
 
         _world.RunFor(110);
@@ -164,7 +164,7 @@ public sealed class ScheduleTests : IDisposable
         Set("a", "*/30 * * * * *");
         _world.RunFor(70);
 
-        _world.Call(0, static async c => await c.Mails.WaitAsync((await c.Schedules.TriggerAsync("a")).Id));
+        _world.Call(0, static async c => await c.Manager.WaitAsync((await c.Schedules.TriggerAsync("a")).Id));
         _world.Call(0, static c => c.Schedules.ResumeAsync("a"));
         _world.RunFor(30);
         _world.Call(0, static c => c.Schedules.RemoveAsync("a"));
@@ -196,7 +196,7 @@ public sealed class ScheduleTests : IDisposable
     public void ManySchedules_AreDueInTheSameMinute_EachRunsOnce_AlsoAcrossAnElection_AndTheListHasPages()
     {
         const int Count = 2_500;
-        _world.With(static queue => queue.Concurrency = 200).Start();
+        WithConcurrency(200).Start();
         _world.Call(0, static c =>
             Task.WhenAll(Enumerable.Range(0, Count).Select(i => c.Schedules.SetAsync($"{i:0000}", "1 0 * * *", new Mail($"{i}"))))
         );
@@ -229,9 +229,8 @@ public sealed class ScheduleTests : IDisposable
     // Hangfire#2352
     [Theory]
     [InlineData("nightly", "UTC", "is not a cron expression")]
-    [InlineData("0 0 30 2 *", "UTC", "has no matching day")]
-    [InlineData("0 0 12 ? * 2", "UTC", "use a name, such as MON")]
-    [InlineData("0 15 0/1 1/1 * ? *", "UTC", "which is the year")]
+    [InlineData("0 0 12 ? * 2", "UTC", "UseCronDialect")]
+    [InlineData("0 15 0/1 1/1 * ? 27", "UTC", "from 1970 to 2199")]
     [InlineData("@every 500ms", "UTC", "use whole seconds")]
     [InlineData("@every 1m", "Mars", "is unknown on this machine")]
     public void InvalidRule_SaysWhatToDo(string cron, string zone, string expected)
@@ -252,12 +251,82 @@ public sealed class ScheduleTests : IDisposable
     [InlineData("0 1 2 * * ?", "2026-03-08T08:00:00Z", "2026-03-09T07:01:00Z")]
     public void SixFields_AtAChangeOfSummerTime_HaveOneNextTime(string cron, string after, string expected)
     {
-        Assert.True(CronRule.TryParse(cron, "America/Chicago", default, out CronRule? rule, out _));
+        Assert.True(CronRule.TryParse(cron, CronDialect.Unix, "America/Chicago", default, out CronRule? rule, out _));
 
         Assert.Equal(
             DateTimeOffset.Parse(expected, CultureInfo.InvariantCulture),
             rule.GetNext(DateTimeOffset.Parse(after, CultureInfo.InvariantCulture))
         );
+    }
+
+    [Theory]
+    [InlineData(CronDialect.Hangfire, "0 9 13 * FRI", "02-13")]
+    [InlineData(CronDialect.Unix, "0 9 13 * FRI", "01-02")]
+    [InlineData(CronDialect.Quartz, "0 0 9 ? * 2", "01-05")]
+    public void Dialect_IsStored_SoALaterDeploymentKeepsTheMeaning(CronDialect dialect, string cron, string expected)
+    {
+        _world.Application = node => node.AddJob<Mail, MailHandler>().UseCronDialect(dialect);
+        _world.Start(hosts: 1);
+        Set("a", cron);
+
+        _world.Application = static node => node.AddJob<Mail, MailHandler>().UseCronDialect(CronDialect.Unix);
+        Restart(TimeSpan.Zero);
+
+        Assert.Equal(expected, $"{Find("a")!.NextTime:MM-dd}");
+    }
+
+    [Fact]
+    public void ScheduleThatNeverFires_IsHealthy_AndReportsItsTriggeredRun()
+    {
+        _world.OnMail = static run => run.WorkAsync(5);
+        _world.Start(hosts: 1);
+        Set("a", "0 0 31 2 *");
+        Assert.True(Find("a") is { NextTime: null, Problem: null, LastRun: null });
+
+        string id = _world.Call(0, static c => c.Schedules.TriggerAsync("a")).Id;
+        _world.RunFor(1);
+        Assert.True(Find("a")!.LastRun is { State: JobState.Running, IsTriggered: true, StartedAt: not null, CompletedAt: null });
+        _world.RunFor(JobClient.ShortRetention + TimeSpan.FromMinutes(1));
+
+        Assert.Empty(_world.Claims("job/mail"));
+        JobScheduleRun last = Find("a")!.LastRun!;
+        Assert.True(last is { State: JobState.Succeeded, IsTriggered: true, ScheduledAt: null, CompletedAt: not null, Error: null });
+        Assert.Equal((id, id), (last.JobId, Assert.Single(_world.Mails).Attempt.JobId));
+    }
+
+    [Fact]
+    public void FailingSchedule_IsSetToNever_KeepsItsLastError_ButRaisesNoProblem()
+    {
+        _world.OnMail = static _ => throw new PermanentJobException("no paper");
+        _world.Start(hosts: 1);
+        Set("a", "* * * * *");
+        _world.RunFor(70);
+        Assert.NotNull(Find("a")!.Problem);
+
+        Set("a", "0 0 31 2 *");
+
+        Assert.True(Find("a") is { NextTime: null, Problem: null, LastRun: { State: JobState.Failed, IsTriggered: false } });
+        Assert.Contains("no paper", Find("a")!.LastRun!.Error!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void PauseResumeAndRemove_ReportWhatHappened()
+    {
+        _world.Start(hosts: 1);
+        Set("a", "@daily");
+
+        Assert.Equal(JobChangeOutcome.Unchanged, _world.Call(0, static c => c.Schedules.ResumeAsync("a")));
+        Assert.Equal(JobChangeOutcome.Changed, _world.Call(0, static c => c.Schedules.PauseAsync("a")));
+        Assert.Equal(JobChangeOutcome.Unchanged, _world.Call(0, static c => c.Schedules.PauseAsync("a")));
+        Assert.Equal(JobChangeOutcome.Changed, _world.Call(0, static c => c.Schedules.RemoveAsync("a")));
+        Assert.Equal(JobChangeOutcome.NotFound, _world.Call(0, static c => c.Schedules.RemoveAsync("a")));
+        Assert.Equal(JobChangeOutcome.NotFound, _world.Call(0, static c => c.Schedules.PauseAsync("a")));
+    }
+
+    private ClaimWorld WithConcurrency(int concurrency)
+    {
+        _world.Application = node => node.AddJob<Mail, MailHandler>().AddJobQueue("default", queue => queue.Concurrency = concurrency);
+        return _world;
     }
 
     private void Set(string id, string cron, JobScheduleOptions? options = null) =>

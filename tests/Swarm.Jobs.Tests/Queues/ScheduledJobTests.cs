@@ -33,7 +33,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.Start().RunFor(70);
 
         Assert.Equal(["00:01"], Started);
-        Assert.Equal("2026-01-01T00:01Z", _world.Mails[0].Attempt.JobId);
+        Assert.Equal("invoices:2026-01-01T00:01Z", _world.Mails[0].Attempt.JobId);
         Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", ScheduleRecords.Describe(Assert.Single(Schedule.History)));
     }
 
@@ -69,7 +69,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.OnMail = static run => run.WorkAsync(run.To.Length > 0 ? 90 : 1);
         Start(EachMinute).RunFor(70);
 
-        _world.Call(0, static async c => await c.Queues.GetQueue("invoices").WaitAsync((await c.Schedules.TriggerAsync("invoices")).Id));
+        _world.Call(0, static async c => await c.Manager.WaitAsync((await c.Schedules.TriggerAsync("invoices")).Id));
 
         Assert.Equal(["00:01", ""], Started);
         Assert.True(_world.Mails[1].Started >= _world.Mails[0].Started.AddSeconds(90));
@@ -115,7 +115,7 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
 
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Call(0, static c => c.Queues.GetQueue("invoices").RetryAsync("2026-01-01T00:01Z"));
+        _world.Call(0, static c => c.Manager.RetryAsync("invoices:2026-01-01T00:01Z"));
         _world.RunFor(1);
 
         Assert.Equal([Outcome.Ran], Outcomes);
@@ -135,11 +135,11 @@ public sealed class ScheduledJobTests : IDisposable
     [Fact]
     public void Pause_SurvivesARestart_AndItsTimesNeverRun()
     {
-        Start(EachMinute).Call(0, static c => c.Queues.GetQueue("invoices").PauseAsync());
+        Start(EachMinute).Call(0, static c => c.Manager.PauseKindAsync("invoices"));
         Restart();
         _world.RunFor(60);
 
-        _world.Call(0, static c => c.Queues.GetQueue("invoices").ResumeAsync());
+        _world.Call(0, static c => c.Manager.ResumeKindAsync("invoices"));
         _world.RunFor(60);
 
         Assert.Equal(["00:02"], Started);
@@ -165,7 +165,7 @@ public sealed class ScheduledJobTests : IDisposable
     public void AnotherHostHasAQueueWithItsName_TheScheduleContinues_AndTakesNoJobOfThatQueue()
     {
         Start(EachMinute);
-        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>("invoices");
+        _world.Application = static node => node.AddJob<Mail, MailHandler>("invoices");
         _world.AddHost();
 
         _world.Call(1, static c => c.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail("mail"), 6)));
@@ -178,7 +178,7 @@ public sealed class ScheduledJobTests : IDisposable
     public void AnotherHostHasAQueueWithItsName_WhoseJobNeedsNoArguments_ItTakesNoRun()
     {
         Start(EachMinute);
-        _world.Application = static node => node.AddJobQueue<EmptyJob, OtherHandler>("invoices");
+        _world.Application = static node => node.AddJob<Other, OtherHandler>("invoices");
         _world.AddHost();
 
         _world.RunFor(4 * 60);
@@ -201,9 +201,79 @@ public sealed class ScheduledJobTests : IDisposable
         );
     }
 
+    [Fact]
+    public void ScheduleWhoseCodeIsGone_CanBeRemoved()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJob<Mail, MailHandler>();
+        Restart();
+
+        Assert.Equal(JobChangeOutcome.Changed, _world.Call(0, static c => c.Schedules.RemoveAsync("invoices")));
+        _world.RunFor(130);
+
+        Assert.Empty(_world.Call(0, static c => c.Schedules.ListAsync()));
+        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()]));
+    }
+
+    [Fact]
+    public void SchedulesWithJobs_ShareAKind_AndADeploymentRemovesOne()
+    {
+        _world.Application = static node =>
+            node.AddJob<Mail, MailHandler>()
+                .AddJobQueue("default", static queue => queue.Concurrency = 1)
+                .AddSchedule("a", EachMinute, new Mail("a"))
+                .AddSchedule("b", EachMinute, new Mail("b"), new() { Priority = JobPriority.High, Partition = "eu" });
+        _world.Start(hosts: 1).RunFor(70);
+
+        _world.Application = static node => node.AddJob<Mail, MailHandler>().AddSchedule("a", EachMinute, new Mail("new"));
+        Restart();
+        _world.RunFor(60);
+
+        Assert.Equal(["b", "a", "new"], Started);
+        Assert.Equal("eu", _world.Mails[0].Attempt.Partition);
+        Assert.Equal("a", Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())).Id);
+    }
+
+    [Fact]
+    public void DeploymentMovesAScheduleToAnotherKind_TheNewestHostWins()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJob<Mail, MailHandler>().AddSchedule("invoices", EachMinute, new Mail("new"));
+        _world.AddHost();
+
+        _world.RunFor(70);
+
+        Assert.Equal(["new"], Started);
+    }
+
+    [Fact]
+    public void HandlerWithoutArguments_HasAConfiguredCron_APartition_AndAFailureHandler()
+    {
+        _world.OnMail = static run => run.To == "00:01" ? throw new PermanentJobException("no paper") : Task.CompletedTask;
+        _world.Application = static node =>
+            node.AddSchedule<Invoices>("invoices", static s => s.GetRequiredService<Settings>().Cron, new() { Partition = "eu" })
+                .AddJobFailureHandler<Alert>("invoices")
+                .UseCronDialect(CronDialect.Quartz)
+                .Services.AddSingleton(new Settings("0 1 0 ? * 5"));
+
+        _world.Start(hosts: 1).RunFor(70);
+
+        Assert.Equal(["00:01", "invoices:2026-01-01T00:01Z"], Started);
+        Assert.Equal("eu", _world.Mails[0].Attempt.Partition);
+    }
+
+    [Fact]
+    public void ScheduleWithoutAHandler_OrWithADuplicateId_IsRejected()
+    {
+        ISwarmBuilder node = new ServiceCollection().AddSwarmNode().AddSchedule<Invoices>("invoices", EachMinute);
+
+        Assert.Throws<InvalidOperationException>(() => node.AddSchedule("a", EachMinute, new Mail("a")));
+        Assert.Throws<ArgumentException>(() => node.AddJob<Mail, MailHandler>().AddSchedule("Invoices", EachMinute, new Mail("a")));
+    }
+
     private void Declare(string cron) =>
         _world.Application = node =>
-            node.AddSchedule<Invoices>("invoices", cron, configureQueue: static queue => queue.Retry.MaxRetries = 0);
+            node.AddSchedule<Invoices>("invoices", cron, configure: static job => job.Retry.MaxRetries = 0);
 
     private ClaimWorld Start(string cron)
     {
@@ -219,14 +289,24 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(10);
     }
 
-    private sealed class OtherHandler : IJobHandler<EmptyJob>
+    private sealed record Other;
+
+    private sealed record Settings(string Cron);
+
+    private sealed class Alert(ClaimWorld world, SimulatedMachine host) : IJobHandler<FailedJob>
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(FailedJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            new MailHandler(world, host).HandleAsync(new Mail(job.Id), attempt, cancellationToken);
     }
 
-    private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler<EmptyJob>
+    private sealed class OtherHandler : IJobHandler<Other>
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+        public Task HandleAsync(Other job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler
+    {
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken) =>
             new MailHandler(world, host).HandleAsync(new Mail($"{attempt.ScheduledAt:HH:mm}"), attempt, cancellationToken);
     }
 }

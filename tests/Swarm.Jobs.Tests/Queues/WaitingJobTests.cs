@@ -127,21 +127,22 @@ public sealed class WaitingJobTests : IDisposable
 
     [Fact]
     [Slow]
-    public void NoHostHasTheHandler_AfterMinutes_AllHostsSaySoOnce()
+    public void NoHostHasTheHandler_After30Seconds_AllHostsSaySoOnce()
     {
         _world.With(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Stop(_world.AddHost());
         _world.Enqueue("a");
-        _world.RunFor(240);
+        _world.RunFor(25);
         Assert.Equal((JobWaitReason.NoHost, HealthStatus.Healthy), (_world.Find("a").WaitReason, _world.Machines[1].Health.Status));
 
-        _world.RunFor(1_200);
+        _world.RunFor(20);
         Assert.Contains(
-            "cannot continue: a job has waited for minutes for a host",
+            "add 'mail' to JobOptions.FormerNames",
             _world.Machines[1].Health.Description,
             StringComparison.Ordinal
         );
-        Assert.Equal(3, _world.Logged("cannot continue"));
+        _world.RunFor(1_200);
+        Assert.Equal(3, _world.Logged("no host has a handler"));
 
         _world.Start(_world.Machines[3]);
         _world.Until(() => _world.Machines[1].Health.Status == HealthStatus.Healthy);

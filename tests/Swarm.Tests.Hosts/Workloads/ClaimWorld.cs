@@ -194,7 +194,9 @@ internal sealed record Caller(IServiceProvider Services)
 
     public JobQueue Mails => Queues.GetQueue<Mail>();
 
-    public JobSchedules Schedules => Services.GetRequiredService<JobSchedules>();
+    public IJobSchedules Schedules => Services.GetRequiredService<IJobSchedules>();
+
+    public IJobManager Manager => Services.GetRequiredService<IJobManager>();
 
     public IKeySet<Tenant> Keys => Services.GetRequiredService<IKeySet<Tenant>>();
 

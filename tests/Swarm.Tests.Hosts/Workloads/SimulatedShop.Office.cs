@@ -12,7 +12,10 @@ namespace Swarm.Tests.Hosts;
 // The jobs that use limits, partitions, priorities, batches, followers, unique ids, failure handlers and schedules, with a rule for each promise.
 internal sealed partial class SimulatedShop
 {
+    // Calls and faxes share this queue, so every rule for calls counts both kinds.
+    private const string PhoneQueue = "phone";
     private const int MaxCalls = 3;
+    private const int MaxCallsOfHost = 2;
     private const int MaxCallsOfPartition = 2;
     private const int CallRate = 5;
     private const int CallRateOfPartition = 3;
@@ -64,13 +67,16 @@ internal sealed partial class SimulatedShop
 
     private static void AddOffice(ISwarmBuilder node)
     {
-        node.AddJobQueue<Call, CallHandler>(static queue =>
+        node.AddJobQueue(PhoneQueue, static queue =>
             {
+                queue.Concurrency = MaxCallsOfHost;
                 queue.Limits.MaxConcurrency = MaxCalls;
-                queue.Limits.PerPartition = MaxCallsOfPartition;
+                queue.Limits.MaxConcurrencyPerPartition = MaxCallsOfPartition;
                 queue.Limits.Rate = new JobRate(CallRate, CallPeriod);
                 queue.Limits.RatePerPartition = new JobRate(CallRateOfPartition, CallPeriod);
             })
+            .AddJob<Call, CallHandler>(static job => job.Queue = PhoneQueue)
+            .AddJob<Fax, FaxHandler>(static job => job.Queue = PhoneQueue)
             .AddJobFailureHandler<Call, FailedCallHandler>()
             .AddJobQueue<Step, StepHandler>(static queue => queue.Retry.Delays = [TimeSpan.FromSeconds(1)])
             .AddJobMiddleware<Signature>();
@@ -83,6 +89,7 @@ internal sealed partial class SimulatedShop
         if (
             ListClaims("job/step/")
                 .Concat(ListClaims("job/call.failed/"))
+                .Concat(ListClaims("job/fax/"))
                 .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.Deaths > 0)
         )
         {
@@ -114,6 +121,9 @@ internal sealed partial class SimulatedShop
     {
         _runningCalls.RemoveAll(static other => other.Branch.Host.Crashed);
         _runningCalls.Add((attempt, branch));
+
+        // Unlike the cluster limits, this includes handlers that are still winding down after losing their claims.
+        Require(_runningCalls.Count(other => other.Branch.Host == branch.Host) <= MaxCallsOfHost, "a host exceeds its concurrency");
         List<JobAttempt> holders = [.. _runningCalls.Select(static other => other.Attempt).Where(static other => other.IsHeld)];
         Require(holders.Count <= MaxCalls, $"{holders.Count} calls run");
         Require(
@@ -211,6 +221,8 @@ internal sealed partial class SimulatedShop
 
     private sealed record Call(bool Fails, DateTimeOffset Enqueued);
 
+    private sealed record Fax(DateTimeOffset Enqueued);
+
     private sealed record Step(StepKind Kind, string Other = "", long RunAtMs = 0);
 
     private sealed class Signature(Branch branch) : JobMiddleware
@@ -256,6 +268,12 @@ internal sealed partial class SimulatedShop
 
             branch.Shop._done.Add(attempt.JobId);
         }
+    }
+
+    private sealed class FaxHandler(Branch branch) : IJobHandler<Fax>
+    {
+        public Task HandleAsync(Fax job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            new CallHandler(branch).HandleAsync(new Call(Fails: false, job.Enqueued), attempt, cancellationToken);
     }
 
     private sealed class FailedCallHandler(Branch branch) : IJobHandler<FailedJob<Call>>
@@ -329,17 +347,23 @@ internal sealed partial class SimulatedShop
 
         private async Task CallAsync(string id)
         {
-            string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"{id}-{number}")];
-            var options = new Queue<EnqueueOptions>(
-                ids.Select(each => new EnqueueOptions { Id = each, Partition = each == ids[^1] ? id : BigTenant })
-            );
-            Call[] calls = [.. ids.Select(_ => new Call(Fails: branch.OneIn(10), branch.Host.Loop.Now))];
-            IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(calls, _ => options.Dequeue());
-            _shop.Require(
-                results.All(static result => result.Outcome == EnqueueOutcome.Added),
-                $"a repeated call has changed the outcome of {id}"
-            );
-            _shop._promised.UnionWith(ids);
+            DateTimeOffset now = branch.Host.Loop.Now;
+            Fax[] faxes = [new(now), new(now)];
+            Call[] calls = [.. Enumerable.Range(0, 4).Select(_ => new Call(Fails: branch.OneIn(10), now))];
+            int count = 0;
+            IReadOnlyList<EnqueueResult> faxed = await jobs.EnqueueManyAsync(faxes, _ => CreateOptions());
+            IReadOnlyList<EnqueueResult> called = await jobs.EnqueueManyAsync(calls, _ => CreateOptions());
+            foreach (EnqueueResult result in faxed.Concat(called))
+            {
+                _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a repeated call has changed the outcome of {id}");
+                _shop._promised.Add(result.Id);
+            }
+
+            EnqueueOptions CreateOptions()
+            {
+                count++;
+                return new() { UniqueKey = $"{id}-{count}", Partition = count == faxes.Length + calls.Length ? id : BigTenant };
+            }
         }
 
         private async Task RunBatchAsync(string id)
@@ -453,7 +477,7 @@ internal sealed partial class SimulatedShop
 
         private Task ScheduleAsync(string id) =>
             branch.OneIn(2)
-                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = CronOverlap.Allow })
+                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = OverlapPolicy.Allow })
                 : schedules.SetAsync(
                     "interval",
                     "@every 25s",

@@ -23,7 +23,7 @@ import { missing } from './views/missing.js';
 import { nodeView } from './views/node.js';
 import { nodesView } from './views/nodes.js';
 import { networksView, secretsView, volumesView } from './views/objects.js';
-import { queuesView, queueView } from './views/queues.js';
+import { queuesView, kindView } from './views/queues.js';
 import { sandboxesView, sandboxLogsView, usesSandboxes } from './views/sandboxes.js';
 import { schedulesView, scheduleView } from './views/schedules.js';
 import { serviceView } from './views/service.js';
@@ -85,7 +85,7 @@ function view({ name, parts, query }) {
   if (name === 'nodes') return parts.length > 0 ? nodeView(parts) : nodesView();
   if (name === 'stacks') return parts.length > 0 ? stackView(parts) : stacksView();
   if (name === 'work' && parts.length === 0) return applicationView(query);
-  if (name === 'work') return parts[0].startsWith('job/') ? queueView(parts, query) : workView(parts, query);
+  if (name === 'work') return parts[0].startsWith('job/') ? kindView(parts, query) : workView(parts, query);
   if (name === 'queues') return queuesView(query);
   if (name === 'failures') return failuresView(query);
   if (name === 'job' && parts.length > 1) return jobView(parts, query);

@@ -27,6 +27,9 @@ internal sealed partial class ClaimController : IController
     // A deployment or the replacement of a manager is shorter.
     private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
 
+    // Long enough for the only host of a job kind to restart.
+    private static readonly TimeSpan UnhandledTime = TimeSpan.FromSeconds(30);
+
     private readonly KeySpreading _spreading = new();
     private readonly Queue<(Api.IStoreObject Subject, Exception Error)> _unreadable = new();
     private readonly ClaimIndex _index;
@@ -93,6 +96,7 @@ internal sealed partial class ClaimController : IController
         bool isDone =
             TryCatchUp(context)
             && TrySpread(context)
+            && _index.CanceledBatches.TryProcessAll(context, TryCancelBatch)
             && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
             && TryShortenHistory(context)
             && TryCheckAllWork(context)
@@ -221,6 +225,8 @@ internal sealed partial class ClaimController : IController
 
     private bool TryTellFollowers(IControllerContext context, string id) => JobLinks.TryTellFollowers(context, _index, id);
 
+    private bool TryCancelBatch(IControllerContext context, string id) => JobLinks.TryCancelBatch(context, _index, id);
+
     private bool TrySpread(IControllerContext context)
     {
         while (_spreading.GetMoves(_index.Work.Values, _index.Hosts.Values, context.Now) is { Count: > 0 } moves)
@@ -262,11 +268,43 @@ internal sealed partial class ClaimController : IController
 
     private bool TryCheck(IControllerContext context, string id)
     {
-        if (_index.Work.GetValueOrDefault(id) is not { Status: { } status } work)
+        if (_index.Work.GetValueOrDefault(id) is not { Status: not null } work)
         {
             return true;
         }
 
+        bool isDone = TryUpdateDeclaration(context, work) && TryCheckWork(context, work);
+        if (work.Queue is { HasUsageChanged: true, Kinds.Count: > 1 })
+        {
+            _index.Wake(work.Queue);
+        }
+
+        return isDone;
+    }
+
+    private bool TryUpdateDeclaration(IControllerContext context, WorkIndex work)
+    {
+        if (!_index.StaleKinds.Contains(work))
+        {
+            return true;
+        }
+
+        List<HostIndex> hosts = [.. _index.Hosts.Values.Where(host => host.Offers(work))];
+        WorkStatus declared = KindDeclarations.Apply(work.Status!, hosts.Select(static host => host.Lease), context.Head);
+        if (!declared.Equals(work.Status) && !context.TryUpdate(tx => ClaimRecords.Write(tx, declared)))
+        {
+            return false;
+        }
+
+        bool isContested = hosts.Exists(host => host.GetOffer(work).GetQueueName() != declared.Queue);
+        _ = isContested ? _index.ContestedKinds.Add(work) : _index.ContestedKinds.Remove(work);
+        _index.StaleKinds.Remove(work);
+        return true;
+    }
+
+    private bool TryCheckWork(IControllerContext context, WorkIndex work)
+    {
+        WorkStatus status = work.Status!;
         bool hasHost = _index.Hosts.Values.Any(host => host.Offers(work));
         work.UnusedSince = hasHost ? null : work.UnusedSince ?? context.Now;
 
@@ -282,7 +320,7 @@ internal sealed partial class ClaimController : IController
             return false;
         }
 
-        bool hasSchedules = work.Schedules.Count > (work.Schedules.Declared is null ? 0 : 1);
+        bool hasSchedules = work.Schedules.Count > work.Schedules.Declared.Count;
         bool hasNoData = (work.Total == 0 && !hasSchedules) || work.Rules.IsSingleton;
         if (status.IsRemoved || (hasNoData && work.UnusedSince + UnusedWorkTime <= context.Now))
         {
@@ -294,18 +332,21 @@ internal sealed partial class ClaimController : IController
             !TryEndQuarantines(context, work)
             || (work is { Rules.IsEndless: true, Suspects.Count: > 0 } && !TryStartSuspectJobs(context))
             || !TryCreateFixedKeys(context, work, status)
-            || !(status.IsPaused || TryGrant(context, work))
+            || !TryGrant(context, work)
         )
         {
             return false;
         }
 
-        WorkStatus next = work.Status.Clone();
+        bool needsHost = work.Rules.IsJob && !status.IsKindOrQueuePaused() && (work.Count(State.Waiting) > 0 || hasSchedules);
+        work.UnhandledSince = needsHost && !hasHost ? work.UnhandledSince ?? context.Now : null;
+
+        WorkStatus next = work.Status!.Clone();
         SetWaitReasons(context, work, next);
         bool needsRecheck = work.Suspects.Count + work.Quarantined.Count > 0 || next.WaitReason == WaitReason.NoSpace || !hasSpace;
         SetTimer(
             context,
-            id,
+            work.Id,
             work.Schedules.NextDue,
             work.Expiring.Min?.Due,
             work.GroupHeldUpSince + StuckTime,
@@ -314,6 +355,7 @@ internal sealed partial class ClaimController : IController
             work.Failed.Min?.Due + keepFailed + DeletionDelay,
             work.UnusedSince + UnusedWorkTime,
             work.BlockedSince + StuckTime,
+            work.UnhandledSince + UnhandledTime,
             needsRecheck ? context.Now + RecheckInterval : null
         );
         bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
@@ -322,7 +364,6 @@ internal sealed partial class ClaimController : IController
 
     private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
     {
-        work.Ready.SetLimits(ClaimPlacement.FindLimits(work, _index.Hosts.Values));
         return JobScheduler.TryDeclare(context, work, _index.Hosts.Values)
             && JobScheduler.TryAdvance(context, work, hasSpace)
             && TryExpire(context, work);
@@ -350,16 +391,23 @@ internal sealed partial class ClaimController : IController
         WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
         WaitReason lasting = Array.Find(reasons, reason => work.Rules.IsJob ? MayNeverEnd(reason) : reason == WaitReason.Quorum);
         work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
-        bool isStuck = status.StuckReason is not (WaitReason.None or WaitReason.Group) || work.BlockedSince + StuckTime <= context.Now;
-        status.StuckReason = isStuck ? lasting : WaitReason.None;
-        if (status.StuckReason == WaitReason.None && work.GroupHeldUpSince + StuckTime <= context.Now)
+
+        // A new leader restarts the clocks, but keeps a warning that is already stored.
+        WaitReason stored = status.StuckReason;
+        bool wasStuck = stored is not (WaitReason.None or WaitReason.Group or WaitReason.NoHost);
+        status.StuckReason = wasStuck || work.BlockedSince + StuckTime <= context.Now ? lasting : WaitReason.None;
+        if (work.UnhandledSince is { } since && (stored == WaitReason.NoHost || since + UnhandledTime <= context.Now))
+        {
+            status.StuckReason = WaitReason.NoHost;
+        }
+        else if (status.StuckReason == WaitReason.None && work.GroupHeldUpSince + StuckTime <= context.Now)
         {
             status.StuckReason = WaitReason.Group;
         }
 
         WaitReason Explain(ClaimEntry? first)
         {
-            if (status.IsPaused)
+            if (status.IsKindOrQueuePaused())
             {
                 return WaitReason.Paused;
             }
@@ -382,15 +430,12 @@ internal sealed partial class ClaimController : IController
     {
         if (work.Rules.IsHeldByCaller)
         {
-            return context.TryChangeAll(work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
+            IEnumerable<ClaimEntry> ready = work.Queue.GetReady([work]);
+            return context.TryChangeAll(ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
                 && context.TryChangeAll(work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Busy)));
         }
 
-        while (
-            work.Ready.Count + work.Suspects.Count > 0
-            && !LacksSpace(context, work)
-            && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context) is { Count: > 0 } plan
-        )
+        while (CanStart(context, work) && PlanQueue(context, work) is { Count: > 0 } plan)
         {
             if (!context.TryUpdateClaims(claims => Grant(claims, plan)))
             {
@@ -401,11 +446,25 @@ internal sealed partial class ClaimController : IController
         return true;
     }
 
+    private bool CanStart(IControllerContext context, WorkIndex work) =>
+        work is { HasReadyClaims: true, Status: { IsRemoved: false } status }
+        && !status.IsKindOrQueuePaused()
+        && !LacksSpace(context, work)
+        && ClaimPlacement.HasRoom(work, _index.Hosts.Values);
+
+    // Whichever kind finds room, the room goes to the first jobs of the whole queue.
+    private List<(ClaimEntry Claim, HostIndex Host)> PlanQueue(IControllerContext context, WorkIndex work)
+    {
+        work.Queue.Kinds.ForEach(kind => kind.EndDelays(context.Now));
+        List<WorkIndex> kinds = work.Queue.Kinds.FindAll(kind => kind == work || CanStart(context, kind));
+        return ClaimPlacement.Plan(kinds, _index.Hosts.Values, kind => CreateSuspectPlacement(context, kind), context);
+    }
+
     private static void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
     {
         foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
         {
-            claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Ready.Permit);
+            claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Queue.Permit);
         }
     }
 

@@ -61,6 +61,9 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
     public string After => _rare?.After ?? "";
 
+    /// <summary>Gets the batch whose cancellation would affect this job. Empty if it has completed or is stopping.</summary>
+    public string Batch => _rare?.Batch ?? "";
+
     /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
     public bool IsHeldBack { get; } =
         claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCancelledButWaits(claim);
@@ -141,6 +144,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     // Most jobs of a large backlog have none of these facts, and so need no memory for them.
     private sealed record RareFacts(
         string After,
+        string Batch,
         string? ScheduleId,
         ulong Cause,
         long FailingSinceMs,
@@ -154,7 +158,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         string[]? UnreadableBy
     )
     {
-        private static readonly RareFacts None = new("", null, 0, 0, "", "", 0, 0, 0, null, null, null);
+        private static readonly RareFacts None = new("", "", null, 0, 0, "", "", 0, 0, 0, null, null, null);
 
         public static RareFacts? Of(Claim claim)
         {
@@ -162,6 +166,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
             CrashRecord? crashes = claim.Crashes;
             var facts = new RareFacts(
                 job is not null && claim.State == State.Waiting ? job.After : "",
+                job is not null && claim is { State: State.Waiting or State.Running, Stop: not Claim.Types.Stop.Cancel } ? job.Batch : "",
                 job?.Planned?.ScheduleId,
                 JobCauses.Of(claim),
                 job?.FailingSinceMs ?? 0,

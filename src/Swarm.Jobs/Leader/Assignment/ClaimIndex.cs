@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Jobs;
 
 /// <summary>The claims, work and leases of the store, ordered for the decisions of <see cref="ClaimController"/>. Not thread-safe.</summary>
-internal sealed class ClaimIndex(KeySpreading spreading)
+internal sealed partial class ClaimIndex(KeySpreading spreading)
 {
     // The writer must confirm renewals of leases while a new leader reads a long queue.
     private const int MaxLoadsPerTurn = 2_000;
@@ -20,6 +20,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _followers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<ClaimEntry>> _batchMembers = new(StringComparer.Ordinal);
     private readonly Queue<string> _newRateUses = new();
     private IEnumerator<Resource>? _unloaded;
 
@@ -30,6 +31,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     /// <summary>Gets the ids of jobs that have succeeded or were cancelled, and whose followers do not know this yet.</summary>
     public WorkQueue<string> EndedPredecessors { get; } = new();
+
+    /// <summary>Gets the ids of canceled batches that may still have jobs to cancel.</summary>
+    public WorkQueue<string> CanceledBatches { get; } = new();
 
     public SortedDictionary<string, WorkIndex> Work { get; } = new(StringComparer.Ordinal);
 
@@ -66,7 +70,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
         foreach (WorkStatus status in ClaimRecords.GetAllWork(head))
         {
-            GetChangedWork(status.Work).Status = status;
+            SetStatus(GetChangedWork(status.Work), status);
         }
 
         string[] kinds =
@@ -85,6 +89,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     /// <summary>Gets the jobs that wait for the success of a job.</summary>
     public IEnumerable<ClaimEntry> GetFollowers(string id) => _followers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
+
+    /// <summary>Gets the jobs that canceling a batch would affect.</summary>
+    public IEnumerable<ClaimEntry> GetBatchMembers(string id) => _batchMembers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
 
     /// <summary>Reads the next claims that existed at the start.</summary>
     /// <returns>True if the index is complete.</returns>
@@ -164,7 +171,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         }
         else if (ClaimRecords.ReadWork(resource) is { } status)
         {
-            GetChangedWork(status.Work).Status = isRemoved ? null : status;
+            SetStatus(GetChangedWork(status.Work), isRemoved ? null : status);
+        }
+        else if (ClaimRecords.ReadQueuePause(resource) is { } pause)
+        {
+            _queues.GetValueOrDefault(pause.Queue)?.Kinds.ForEach(CheckDeclaration);
         }
         else if (ClaimRecords.ReadLease(resource) is { } lease)
         {
@@ -234,6 +245,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
         if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
         {
+            if (batch is { IsCanceled: true, Open: > 0 })
+            {
+                CanceledBatches.Add(batch.Job);
+            }
+
             // The clock of the former leader can have been behind.
             DateTimeOffset timeout = GetStart(batch.SinceMs).AddClamped(ClaimLimits.MaxOpenBatchTime);
             timeout = timeout > time.Since + MinOpenBatchTime ? timeout : time.Since + MinOpenBatchTime;
@@ -269,6 +285,12 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     private void AddLinks(ClaimEntry entry)
     {
+        if (entry.Batch.Length > 0)
+        {
+            _batchMembers.TryAdd(entry.Batch, new(ClaimEntry.InQueueOrder));
+            _batchMembers[entry.Batch].Add(entry);
+        }
+
         if (entry.After.Length > 0)
         {
             _followers.TryAdd(entry.After, new(ClaimEntry.InQueueOrder));
@@ -281,6 +303,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     private void RemoveLinks(ClaimEntry entry)
     {
+        if (entry.Batch.Length > 0 && _batchMembers[entry.Batch].Remove(entry) && _batchMembers[entry.Batch].Count == 0)
+        {
+            _batchMembers.Remove(entry.Batch);
+        }
+
         if (entry.After.Length > 0 && _followers[entry.After].Remove(entry) && _followers[entry.After].Count == 0)
         {
             _followers.Remove(entry.After);
@@ -300,6 +327,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         if (Claims.Remove(id, out ClaimEntry? old))
         {
             old.Work.Remove(old);
+            WakeOtherQueues(old);
             RemoveLinks(old);
             FindHolder(old)?.Remove(old);
             foreach (string leaseId in old.LostLeaseIds)
@@ -314,6 +342,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
             AddBytes(old, -1);
             ChangedWork.Add(old.Work.Id);
+            WakeAliases(old);
         }
 
         ClaimEntry? entry = null;
@@ -323,10 +352,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             entry = new ClaimEntry(id, claim, GetChangedWork(claim.Work), ClaimRecords.GetSize(resource!, claim), since);
             Claims.Add(id, entry);
             entry.Work.Add(entry);
+            WakeAliases(entry);
             AddLinks(entry);
             if (entry.State == State.Running && old?.State == State.Waiting)
             {
-                entry.Work.Ready.EndTurn(entry.Partition);
+                entry.Work.Queue.EndTurn(old);
             }
 
             FindHolder(entry)?.Add(entry);
@@ -403,6 +433,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
         host.Lease = lease;
         OnHostChanged(host);
+        UpdateQueues(host);
     }
 
     private void OnNode(string nodeId, Node? before, Node? after)

@@ -27,98 +27,107 @@ internal static class ClaimPlacement
         return well.Count > 0 ? well : reachable;
     }
 
-    /// <summary>Gives the first claims of the queue to the hosts with the lowest load.</summary>
+    /// <summary>Gets whether a work has a ready claim, and both its queue and one of its hosts have room for it.</summary>
+    public static bool HasRoom(WorkIndex work, IEnumerable<HostIndex> hosts) =>
+        work.Ready.Permitted.Count + work.Suspects.Count > 0
+        && work.Queue.Room > 0
+        && GetCandidates(work, hosts).Exists(host => host.GetLoad(host.GetPool(work)) < host.GetCapacity(work));
+
+    /// <summary>Gives the first claims of a queue to the hosts with the lowest load.</summary>
+    /// <param name="kinds">The work of one queue that may start claims, and passes <see cref="HasRoom"/>. Not empty.</param>
     /// <param name="hosts">All hosts.</param>
-    /// <param name="suspects">The rules for suspects. Null if the work has none.</param>
+    /// <param name="getSuspectRules">Creates the rules for the suspects of a work.</param>
     /// <param name="context">Breaks ties between equal hosts.</param>
     public static List<(ClaimEntry Claim, HostIndex Host)> Plan(
-        WorkIndex work,
+        List<WorkIndex> kinds,
         IEnumerable<HostIndex> hosts,
-        SuspectPlacement? suspects,
+        Func<WorkIndex, SuspectPlacement?> getSuspectRules,
         IControllerContext context
     )
     {
-        List<HostIndex> candidates = GetCandidates(work, hosts);
-        int[] loads = [.. candidates.Select(host => host.GetLoad(work.Pool))];
-        int[] capacities = [.. candidates.Select(host => host.GetCapacity(work))];
-        long free = loads.Zip(capacities, static (load, capacity) => (long)Math.Max(0, capacity - load)).Sum();
-        long room = Math.Min(Math.Min(free, work.Ready.Room), ClaimLimits.MaxBatch);
-
-        // Otherwise the first host would run all jobs of a quiet queue.
-        int first = candidates.Count == 0 ? 0 : context.NextRandom(candidates.Count);
+        QueueIndex queue = kinds[0].Queue;
+        int room = Math.Min(queue.Room, ClaimLimits.MaxBatch);
         var plan = new List<(ClaimEntry Claim, HostIndex Host)>();
+        var loads = new Dictionary<(HostIndex Host, string Pool), PlannedLoad>();
+        Dictionary<WorkIndex, List<Target>> targets = kinds.ToDictionary(static kind => kind, GetTargets);
 
-        // The suspects have a plan of their own. So the limits of partitions need not count both kinds.
-        if (suspects is not null)
+        // The suspects of each kind get a separate plan, so that partition limits need not count them together with other claims.
+        IEnumerable<WorkIndex> withSuspects = kinds.Where(static kind => kind.Suspects.Count > 0);
+        foreach (WorkIndex work in withSuspects.OrderBy(static kind => kind.Suspects.Min!, ClaimEntry.InQueueOrder))
         {
+            SuspectPlacement? rules = getSuspectRules(work);
+
             // Keys that wait for a trial must not hide those that can fail over now.
             int maxChecks = work.Rules.IsJob ? ClaimLimits.MaxBatch : int.MaxValue;
-            foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(_ => plan.Count < room))
+            foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(Fits))
             {
-                if (
-                    !work.Rules.IsJob
-                    || plan.Count(other => other.Claim.Partition == suspect.Partition) < work.Ready.GetRoom(suspect.Partition)
-                )
+                if (!work.Rules.IsJob || plan.Count(other => other.Claim.Partition == suspect.Partition) < queue.GetRoom(suspect.Partition))
                 {
-                    Place(suspect);
+                    Place(suspect, rules);
                 }
+            }
+
+            if (plan.Count > 0)
+            {
+                return plan;
             }
         }
 
-        if (plan.Count == 0 && room > 0)
+        List<WorkIndex> remaining = [.. kinds];
+        while (plan.Count == 0 && remaining.Count > 0)
         {
-            foreach (ClaimEntry claim in work.Ready.Take(ClaimLimits.MaxBatch).TakeWhile(_ => plan.Count < room))
+            // The plan stops at the first claim whose hosts it has filled. The next plan leaves that kind out.
+            WorkIndex? first = null;
+            foreach (ClaimEntry ready in queue.GetReady(remaining).Take(ClaimLimits.MaxBatch).TakeWhile(Fits))
             {
-                Place(claim);
+                first ??= ready.Work;
+                Place(ready, suspects: null);
             }
+
+            if (first is null)
+            {
+                break;
+            }
+
+            // If nothing was placed, no free host can read these jobs. They must not hide other kinds.
+            remaining.Remove(first);
         }
 
         return plan;
 
-        void Place(ClaimEntry claim)
+        List<Target> GetTargets(WorkIndex kind)
         {
-            if (FindHost(claim) is { } selected)
-            {
-                loads[selected]++;
-                plan.Add((claim, candidates[selected]));
-                if (claim.Suspicions > 0)
-                {
-                    suspects!.Add(claim, candidates[selected]);
-                }
-            }
-        }
+            List<HostIndex> candidates = GetCandidates(kind, hosts);
 
-        int? FindHost(ClaimEntry claim)
-        {
-            // If no host can read the job, it uses up its retries.
-            bool needsReader =
-                claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && host.Node.IsActive && CanRead(host, claim));
-
-            // Otherwise one faulty machine could get innocent work quarantined.
-            int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
-                ? candidates.Max(host => suspects!.IsWorthWaitingFor(host) ? GetDistanceFromCrash(claim, host) : 0)
-                : 0;
-            int? best = null;
-            long bestCost = long.MaxValue;
+            // Otherwise the first host would run all jobs of a quiet queue.
+            int offset = context.NextRandom(candidates.Count);
+            var rotated = new List<Target>(candidates.Count);
             for (int step = 0; step < candidates.Count; step++)
             {
-                int i = (first + step) % candidates.Count;
-                long cost = candidates[i].Lease.NodeId == claim.FailedNodeId ? int.MaxValue : loads[i];
-                cost += claim.Suspicions > 0 && suspects!.WouldShare(claim, candidates[i]) ? uint.MaxValue : 0;
-                if (
-                    loads[i] < capacities[i]
-                    && cost < bestCost
-                    && (minDistance == 0 || GetDistanceFromCrash(claim, candidates[i]) >= minDistance)
-                    && (!needsReader || CanRead(candidates[i], claim))
-                    && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, candidates[i]) == WaitReason.None)
-                )
+                HostIndex host = candidates[(offset + step) % candidates.Count];
+                string pool = host.GetPool(kind);
+                if (!loads.TryGetValue((host, pool), out PlannedLoad? load))
                 {
-                    best = i;
-                    bestCost = cost;
+                    load = new PlannedLoad { Count = host.GetLoad(pool) };
+                    loads.Add((host, pool), load);
                 }
+
+                rotated.Add(new Target(host, load, host.GetCapacity(kind)));
             }
 
-            return best;
+            return rotated;
+        }
+
+        bool Fits(ClaimEntry claim) => plan.Count < room && targets[claim.Work].Exists(static target => target.IsFree);
+
+        void Place(ClaimEntry claim, SuspectPlacement? suspects)
+        {
+            if (FindTarget(claim, targets[claim.Work], hosts, suspects) is { } selected)
+            {
+                selected.Load.Count++;
+                plan.Add((claim, selected.Host));
+                suspects?.Add(claim, selected.Host);
+            }
         }
     }
 
@@ -134,7 +143,7 @@ internal static class ClaimPlacement
             return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
-        if (claim is null || work.Ready.Room == 0 || work.Ready.GetRoom(claim.Partition) == 0)
+        if (claim is null || work.Queue.Room == 0 || work.Queue.GetRoom(claim.Partition) == 0)
         {
             return WaitReason.Limit;
         }
@@ -144,18 +153,50 @@ internal static class ClaimPlacement
     }
 
     /// <summary>Combines the limits of all hosts of a queue. During a deployment, both the old and the new ones hold.</summary>
-    public static QueueLimits? FindLimits(WorkIndex work, IEnumerable<HostIndex> hosts)
+    public static QueueLimits? FindLimits(string queue, IEnumerable<HostIndex> hosts)
     {
         QueueLimits? strictest = null;
         foreach (HostIndex host in hosts)
         {
-            if (host.Offers(work) && host.GetOffer(work).Limits is { } limits)
+            if (!host.Lease.HasEnded && host.Queues[queue].FirstOrDefault()?.Limits is { } limits)
             {
                 strictest = strictest is null || strictest.Equals(limits) ? limits : Combine(strictest, limits);
             }
         }
 
         return strictest;
+    }
+
+    private static Target? FindTarget(ClaimEntry claim, List<Target> targets, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
+    {
+        // If no host can read the job, it uses up its retries.
+        bool needsReader =
+            claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(claim.Work) && host.Node.IsActive && CanRead(host, claim));
+
+        // Otherwise one faulty machine could get innocent work quarantined.
+        int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
+            ? targets.Max(other => suspects!.IsWorthWaitingFor(other.Host) ? GetDistanceFromCrash(claim, other.Host) : 0)
+            : 0;
+        Target? best = null;
+        long bestCost = long.MaxValue;
+        foreach (Target target in targets)
+        {
+            long cost = target.Host.Lease.NodeId == claim.FailedNodeId ? int.MaxValue : target.Load.Count;
+            cost += claim.Suspicions > 0 && suspects!.WouldShare(claim, target.Host) ? uint.MaxValue : 0;
+            if (
+                target.IsFree
+                && cost < bestCost
+                && (minDistance == 0 || GetDistanceFromCrash(claim, target.Host) >= minDistance)
+                && (!needsReader || CanRead(target.Host, claim))
+                && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, target.Host) == WaitReason.None)
+            )
+            {
+                best = target;
+                bestCost = cost;
+            }
+        }
+
+        return best;
     }
 
     private static QueueLimits Combine(QueueLimits a, QueueLimits b) =>
@@ -184,4 +225,15 @@ internal static class ClaimPlacement
     }
 
     private static bool CanRead(HostIndex host, ClaimEntry claim) => !claim.UnreadableBy.Contains(host.Lease.ProcessId);
+
+    // Shared by the kinds that a host runs in the same queue.
+    private sealed class PlannedLoad
+    {
+        public int Count { get; set; }
+    }
+
+    private sealed record Target(HostIndex Host, PlannedLoad Load, int Capacity)
+    {
+        public bool IsFree => Load.Count < Capacity;
+    }
 }

@@ -14,9 +14,25 @@ internal sealed class HostIndex(HostLease lease)
     private readonly Dictionary<string, WorkOffer> _offers = lease.Offers.ToDictionary(static offer => offer.Work, StringComparer.Ordinal);
     private readonly Dictionary<string, int> _loads = new(StringComparer.Ordinal);
 
+    // The prefix keeps a queue's load apart from the other pools.
+    private readonly Dictionary<string, string> _queuePools = lease
+        .Offers.Where(static offer => ClaimRules.Of(offer.Work).IsJob)
+        .ToDictionary(static offer => offer.Work, static offer => "queue/" + offer.GetQueueName(), StringComparer.Ordinal);
+
     public HostLease Lease { get; set; } = lease;
 
+    /// <summary>Gets the host's job offers by queue name.</summary>
+    public ILookup<string, WorkOffer> Queues { get; } =
+        lease.Offers.Where(static offer => ClaimRules.Of(offer.Work).IsJob).ToLookup(JobClaims.GetQueueName, StringComparer.Ordinal);
+
     public HostNode Node { get; set; }
+
+    /// <summary>Gets the schedules that the host declares, by id.</summary>
+    public Dictionary<string, (string Work, DeclaredSchedule Schedule)> Schedules { get; } =
+        lease
+            .Offers.SelectMany(static offer => offer.Schedules, static (offer, schedule) => (offer.Work, Schedule: schedule))
+            .DistinctBy(static entry => entry.Schedule.Id)
+            .ToDictionary(static entry => entry.Schedule.Id, StringComparer.Ordinal);
 
     public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
 
@@ -68,6 +84,9 @@ internal sealed class HostIndex(HostLease lease)
 
     public int GetLoad(string pool) => _loads.GetValueOrDefault(pool);
 
+    /// <summary>Gets the pool whose load counts against <see cref="GetCapacity"/>: for a job kind, its queue on this host.</summary>
+    public string GetPool(WorkIndex work) => _queuePools.GetValueOrDefault(work.Id) ?? work.Pool;
+
     public int GetCapacity(WorkIndex work) => work.Rules.IsJob ? (int)_offers[work.Id].Concurrency : int.MaxValue;
 
     public void Add(ClaimEntry entry)
@@ -98,6 +117,11 @@ internal sealed class HostIndex(HostLease lease)
         if (!entry.IsStopping || entry.Work.Rules.IsJob)
         {
             _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
+        }
+
+        if (_queuePools.TryGetValue(entry.Work.Id, out string? pool))
+        {
+            _loads[pool] = GetLoad(pool) + sign;
         }
     }
 }

@@ -26,10 +26,16 @@ internal static class JobLinks
     public static bool TryCancelFollowers(IControllerContext context, ClaimIndex index, string id) =>
         context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Cancel(job));
 
+    /// <summary>Cancels the jobs of a canceled batch, unless a new batch has since taken its id.</summary>
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public static bool TryCancelBatch(IControllerContext context, ClaimIndex index, string id) =>
+        ClaimRecords.ReadBatch(context.Head.Get<Resource>(ClaimRecords.GetBatchId(id))) is not { IsCanceled: true }
+        || context.TryChangeAll(index.GetBatchMembers(id), static (claims, job) => claims.CancelWithBatch(job));
+
     /// <summary>Lets the job of a batch start, in the transaction that removes the batch. So this happens once.</summary>
     public static void EndBatch(ClaimTransaction claims, string resourceId)
     {
-        JobBatch batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
+        BatchRecord batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
         claims.RemoveRecord(resourceId);
         if (claims.Find(batch.Job) is not { Job.WaitsForBatch: true } claim)
         {

@@ -4,13 +4,15 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The queue of one work: which of its claims can start now, and in which order. Not thread-safe.</summary>
+/// <summary>The claims of one work, and which of them can start now. Not thread-safe.</summary>
 internal sealed class WorkIndex(string id)
 {
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _groups = new(StringComparer.Ordinal);
     private readonly SortedSet<ClaimEntry> _delayed = new(ClaimEntry.ByDue);
     private readonly SortedSet<ClaimEntry> _failingHeads = new(ClaimEntry.ByFailingSince);
+    private readonly HashSet<ClaimEntry> _behindAlias = [];
     private readonly int[] _counts = new int[(int)State.Busy + 1];
+    private QueueIndex? _queue;
 
     public string Id { get; } = id;
 
@@ -29,7 +31,23 @@ internal sealed class WorkIndex(string id)
     public DateTimeOffset? UnusedSince { get; set; }
 
     /// <summary>Gets the claims that can start, as far as the limits permit.</summary>
-    public ReadyQueue Ready { get; } = new();
+    public ReadyClaims Ready { get; } = new();
+
+    /// <summary>Gets or sets the queue that the stored status names, or else a private one.</summary>
+    public QueueIndex Queue
+    {
+        get => _queue ??= new QueueIndex("") { Kinds = { this } };
+        set => _queue = value;
+    }
+
+    /// <summary>Gets whether any claim, suspect or not, is waiting to be placed.</summary>
+    public bool HasReadyClaims => Ready.Count + Suspects.Count > 0;
+
+    /// <summary>Gets the other names of a renamed job kind. A group is ordered across all of them.</summary>
+    public WorkIndex[] Aliases { get; private set; } = [];
+
+    /// <summary>Gets or sets the time since which the kind has had jobs or schedules, but no host.</summary>
+    public DateTimeOffset? UnhandledSince { get; set; }
 
     public ScheduleIndex Schedules { get; } = new();
 
@@ -106,6 +124,7 @@ internal sealed class WorkIndex(string id)
         }
 
         NoteHead(group, first);
+        UpdateAliases(entry.Group);
     }
 
     public void Remove(ClaimEntry entry)
@@ -135,6 +154,17 @@ internal sealed class WorkIndex(string id)
         {
             Unblock(next);
         }
+
+        UpdateAliases(entry.Group);
+    }
+
+    public void SetAliases(WorkIndex[] aliases)
+    {
+        Aliases = aliases;
+        foreach (SortedSet<ClaimEntry> group in _groups.Values)
+        {
+            UpdateHead(group.Min);
+        }
     }
 
     /// <summary>Notes a resource that appears in the store (1) or disappears (-1).</summary>
@@ -148,7 +178,7 @@ internal sealed class WorkIndex(string id)
 
         if (record is RecordEntry.RateUse use)
         {
-            Ready.CountStarts(use.Partition, sign * use.Count);
+            Queue.CountStarts(use, sign);
         }
     }
 
@@ -179,7 +209,7 @@ internal sealed class WorkIndex(string id)
     {
         if (entry.Suspicions == 0)
         {
-            Ready.Add(entry);
+            Queue.Add(entry);
         }
         else
         {
@@ -187,9 +217,43 @@ internal sealed class WorkIndex(string id)
         }
     }
 
+    private void UpdateAliases(string group)
+    {
+        foreach (WorkIndex alias in Aliases)
+        {
+            alias.UpdateHead(alias._groups.GetValueOrDefault(group)?.Min);
+        }
+    }
+
+    private void UpdateHead(ClaimEntry? head)
+    {
+        if (head is not null && IsBehindAlias(head) != _behindAlias.Contains(head))
+        {
+            Block(head);
+            Unblock(head);
+        }
+    }
+
+    private bool IsBehindAlias(ClaimEntry entry)
+    {
+        foreach (WorkIndex alias in Aliases)
+        {
+            if (alias._groups.GetValueOrDefault(entry.Group)?.Min is { } head && ClaimEntry.InQueueOrder.Compare(head, entry) < 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private void Unblock(ClaimEntry entry)
     {
-        if (entry is { State: State.Waiting, Due: null })
+        if (IsBehindAlias(entry))
+        {
+            _behindAlias.Add(entry);
+        }
+        else if (entry is { State: State.Waiting, Due: null })
         {
             AddToQueue(entry);
         }
@@ -201,7 +265,12 @@ internal sealed class WorkIndex(string id)
 
     private void Block(ClaimEntry? entry)
     {
-        if (entry is { State: State.Waiting } && !(entry.Suspicions == 0 ? Ready.Remove(entry) : GetSuspects(entry).Remove(entry)))
+        if (entry is null || _behindAlias.Remove(entry))
+        {
+            return;
+        }
+
+        if (entry is { State: State.Waiting } && !(entry.Suspicions == 0 ? Queue.Remove(entry) : GetSuspects(entry).Remove(entry)))
         {
             _delayed.Remove(entry);
         }
@@ -224,7 +293,7 @@ internal sealed class WorkIndex(string id)
     {
         _counts[(int)entry.State] += sign;
         Total += sign;
-        Ready.CountClaim(entry, sign);
+        Queue.CountClaim(entry, sign);
         if (Rules.IsJob)
         {
             Schedules.CountJob(entry, sign);

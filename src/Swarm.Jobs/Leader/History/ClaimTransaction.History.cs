@@ -15,10 +15,50 @@ internal sealed partial class ClaimTransaction
     private const int MaxRunsOfSchedule = 10;
     private const int MaxScheduleErrorLength = 200;
 
+    // Searching the history counts toward the transaction size limit, at a discount. This bounds the work per transaction.
+    private const int SearchDiscount = 16;
+
     // The oldest stack traces give way first. So one that is still in use is written again after this time.
     private static readonly TimeSpan StackTraceRefresh = TimeSpan.FromHours(1);
 
     private SortedDictionary<string, List<JobRun>>? _runs;
+    private Dictionary<string, (IEnumerator<Resource> Unread, HashSet<string> Keys)>? _successes;
+
+    /// <summary>Checks whether the history proves that a job that is no longer stored succeeded.</summary>
+    /// <remarks>Only generated keys qualify: a unique key may since have been reused by a job that was canceled or deleted.</remarks>
+    public bool HasSucceeded(string claimId)
+    {
+        if (ClaimIds.GetKind(claimId) != WorkKind.Job || claimId.Split('/', 3) is not [_, var kind, var key])
+        {
+            return false;
+        }
+
+        string work = ClaimIds.OfWork(WorkKind.Job, kind);
+        if (_runs?.GetValueOrDefault(work)?.Exists(run => run.Key == key && IsProof(run)) == true)
+        {
+            return true;
+        }
+
+        _successes ??= new(StringComparer.Ordinal);
+        if (!_successes.TryGetValue(work, out var search))
+        {
+            string prefix = HistoryRecords.GetPrefix(HistorySeries.Successes, work);
+            search.Unread = Store.ResourcesByKind(HistoryRecords.Kind, prefix).GetEnumerator();
+            search.Keys = new(StringComparer.Ordinal);
+            _successes.Add(work, search);
+        }
+
+        // The newest record comes first, and is usually the only one needed. A transaction parses each record at most once.
+        while (!search.Keys.Contains(key) && search.Unread.MoveNext())
+        {
+            _bytes += ClaimRecords.GetSize(search.Unread.Current) / SearchDiscount;
+            search.Keys.UnionWith(HistoryRecords.Read(search.Unread.Current)?.Runs.Where(IsProof).Select(static run => run.Key) ?? []);
+        }
+
+        return search.Keys.Contains(key);
+
+        static bool IsProof(JobRun run) => run is { Outcome: Outcome.Succeeded, IsKeyGenerated: true };
+    }
 
     /// <summary>Stores a stack trace, unless the history of the queue has it.</summary>
     /// <returns>Its id. 0 for an empty one.</returns>
@@ -54,7 +94,7 @@ internal sealed partial class ClaimTransaction
         JobRun? attempt = job.LastRun is { Outcome: Outcome.Running } running ? running : null;
         attempt?.Outcome = outcome;
         attempt?.EndedMs = NowMs;
-        if (outcome == Outcome.Released)
+        if (outcome == Outcome.Released && attempt is null && details is null)
         {
             return;
         }
@@ -62,6 +102,7 @@ internal sealed partial class ClaimTransaction
         JobRun run = details ?? new JobRun();
         run.MergeFrom(attempt);
         run.Key = claim.Key;
+        run.IsKeyGenerated = job.IsKeyGenerated;
         run.Outcome = outcome;
         run.AddedMs = ClaimExplanation.GetAddedMs(claim);
         run.EndedMs = NowMs;
@@ -112,6 +153,8 @@ internal sealed partial class ClaimTransaction
             JobPeriod minute = JobPeriods.Advance(Store, status, NowMs);
             runs.ForEach(run => JobPeriods.Count(minute, run));
             ClaimRecords.Write(Store, status);
+            WriteRuns(work, HistorySeries.Releases, runs.FindAll(static run => run.Outcome == Outcome.Released));
+            runs.RemoveAll(static run => run.Outcome == Outcome.Released);
             WriteRuns(work, HistorySeries.Successes, runs.FindAll(static run => run.Outcome == Outcome.Succeeded));
             WriteRuns(work, HistorySeries.Failures, runs.FindAll(static run => run.Outcome != Outcome.Succeeded));
             foreach (JobRun run in runs.Where(static run => run is { Planned: not null, Outcome: not (Outcome.Retried or Outcome.Lost) }))

@@ -110,7 +110,8 @@ internal sealed class HistoryIndex
         series.Bytes += change;
         Bytes += change;
         bool isTooLarge =
-            series is { Kind: HistorySeries.Successes or HistorySeries.Failures or HistorySeries.StackTraces, Bytes: > MaxRunBytes };
+            series.Bytes > MaxRunBytes
+            && series.Kind is HistorySeries.Successes or HistorySeries.Failures or HistorySeries.Releases or HistorySeries.StackTraces;
         _ = isTooLarge ? _tooLarge.Add(series.Prefix) : _tooLarge.Remove(series.Prefix);
         _ = series.Records.Count > 0 ? _bySize.Add(series) : _series.Remove(series.Prefix);
     }

@@ -13,12 +13,15 @@ internal enum HistorySeries
     Hours,
     Successes,
 
-    /// <summary>All other runs.</summary>
+    /// <summary>Failed, retried, lost and canceled runs.</summary>
     Failures,
     StackTraces,
 
     /// <summary>The last runs of each schedule.</summary>
     Schedules,
+
+    /// <summary>Deferred and interrupted attempts, kept apart so that a polling job cannot evict failures.</summary>
+    Releases,
 }
 
 /// <summary>Stores the history of queues as resources. An id has the series, the queue, and a number that puts newer records first.</summary>
@@ -29,7 +32,7 @@ internal static class HistoryRecords
     public const long HourMs = TimeSpan.MillisecondsPerHour;
 
     // In the order of HistorySeries.
-    private static readonly string[] Prefixes = ["minute/", "hour/", "done/", "fail/", "stack/", "runs/"];
+    private static readonly string[] Prefixes = ["minute/", "hour/", "done/", "fail/", "stack/", "runs/", "release/"];
 
     public static string GetPrefix(HistorySeries series, string work) => $"{Prefixes[(int)series]}{ClaimIds.GetName(work)}/";
 

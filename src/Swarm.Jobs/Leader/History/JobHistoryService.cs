@@ -129,7 +129,7 @@ internal sealed class JobHistoryService(
             ? queue
             : throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no queue '{ForeignText.Cut(ForeignText.Clean(work), ClaimLimits.MaxKeyLength)}'"
+                $"there is no job kind '{ForeignText.Cut(ForeignText.Clean(work), ClaimLimits.MaxKeyLength)}'"
             )
             {
                 Reason = ClaimReasons.WorkNotFound,
@@ -138,7 +138,11 @@ internal sealed class JobHistoryService(
     private static IEnumerable<WorkStatus> SelectQueues(StoreView state, string work) =>
         work.Length > 0
             ? [GetQueue(state, work)]
-            : ClaimRecords.GetAllWork(state).Where(static w => !w.IsRemoved && ClaimRules.Of(w.Work).IsJob);
+            : ClaimRecords.GetAllWork(state).Where(IsReported);
+
+    // A former name that has had jobs still has their history.
+    private static bool IsReported(WorkStatus work) =>
+        ClaimRules.Of(work.Work).IsJob && (KindDeclarations.IsListed(work) || work is { IsRemoved: false, Minute: not null });
 
     private static JobReport ReadIndex(
         ClaimIndex index,
@@ -221,7 +225,8 @@ internal sealed class JobHistoryService(
 
     private static JobDetails Describe(StoreView state, GetJobRequest request, Claim? stored, List<JobRun> runs)
     {
-        if (stored is null && runs.Count == 0)
+        // A released attempt can outlive the record of the job's completion, and says nothing about its outcome.
+        if (stored is null && runs.TrueForAll(static run => run.Outcome == JobRun.Types.Outcome.Released))
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,

@@ -44,7 +44,7 @@ internal static class JobPeriods
         period.Failed += run.Outcome == Outcome.Failed ? 1 : 0;
         period.Cancelled += run.Outcome == Outcome.Cancelled ? 1 : 0;
         period.Retried += run.Outcome == Outcome.Retried ? 1 : 0;
-        if (run is { StartedMs: > 0, Outcome: not Outcome.Lost })
+        if (run is { StartedMs: > 0, Outcome: not (Outcome.Lost or Outcome.Released) })
         {
             period.Attempts++;
             period.WaitedMs += run.WaitedMs;

@@ -91,10 +91,11 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         [
             .. await FindRunsAsync(work, HistorySeries.Successes, key),
             .. await FindRunsAsync(work, HistorySeries.Failures, key),
+            .. await FindRunsAsync(work, HistorySeries.Releases, key),
         ];
-        if (!runs.Exists(IsWanted))
+        if (!runs.Exists(run => IsWanted(run) && run.Outcome != Outcome.Released))
         {
-            runs = await FindRunsAsync(work, HistorySeries.Schedules, key);
+            runs.InsertRange(0, await FindRunsAsync(work, HistorySeries.Schedules, key));
         }
 
         List<JobRun> sorted = [.. runs.Where(IsWanted).OrderByDescending(static run => run.EndedMs)];

@@ -44,6 +44,8 @@ internal static class LeaseWrites
             "the lowest fencing token is out of range"
         );
         ClaimErrors.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
+        int scheduleBytes = lease.Offers.SelectMany(static offer => offer.Schedules).Sum(static schedule => schedule.CalculateSize());
+        ClaimErrors.Require(scheduleBytes <= ClaimLimits.MaxDeclaredScheduleBytes, "the host's schedules are too large");
         foreach (WorkOffer offer in lease.Offers)
         {
             int maxShards = ClaimRules.Of(offer.Work).IsKeySet ? ClaimLimits.MaxShards : 0;
@@ -55,9 +57,10 @@ internal static class LeaseWrites
                     && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
                 "a number of the work is too large"
             );
-            ClaimErrors.Require(offer.KeepMs >= 0 && offer.KeepMs <= ClaimLimits.MaxDelay.TotalMilliseconds, "the retention is not valid");
             ClaimErrors.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
-            offer.Schedule = offer.Schedule is null ? null : ScheduledJobs.Validate(offer.Schedule);
+            ClaimErrors.Require(offer.Queue.Length == 0 || ClaimIds.IsValidName(WorkKind.Job, offer.Queue), "the queue name is not valid");
+            ClaimErrors.Require(offer.RenamedTo.Length == 0 || IsValidRename(offer), "the new name of the job kind is not valid");
+            ClaimCommandBatch.ValidateSchedules(offer);
         }
     }
 
@@ -110,6 +113,7 @@ internal static class LeaseWrites
         ClaimTransaction.Run(tx, claims => created.Position = claims.NextNumber(above: request.MinFencingToken));
         created.SessionId = HostSessions.Open(tx, created);
         ClaimRecords.Write(tx, created);
+        DeclareKinds(tx, created);
     }
 
     /// <summary>Stores a queue that no host has offered yet.</summary>
@@ -140,6 +144,27 @@ internal static class LeaseWrites
             ClaimRecords.Write(tx, lease.WithHasEnded(true).WithHasLongEnded(isLong));
         }
     }
+
+    // The controller does this too, but the host's first commands can arrive while it is still loading.
+    private static void DeclareKinds(IStoreTransaction tx, HostLease created)
+    {
+        List<HostLease> leases = [.. ClaimRecords.GetAllLeases(tx)];
+        foreach (WorkOffer offer in created.Offers.Where(static offer => ClaimRules.Of(offer.Work).IsJob))
+        {
+            WorkStatus stored = ClaimRecords.FindWork(tx, offer.Work)!;
+            WorkStatus declared = KindDeclarations.Apply(stored, leases, tx);
+            if (!declared.Equals(stored))
+            {
+                ClaimRecords.Write(tx, declared);
+            }
+        }
+    }
+
+    private static bool IsValidRename(WorkOffer offer) =>
+        offer.RenamedTo != offer.Work
+        && ClaimIds.IsValidWork(offer.RenamedTo)
+        && ClaimRules.Of(offer.RenamedTo).IsJob
+        && ClaimRules.Of(offer.Work).IsJob;
 
     private static bool IsValid(QueueLimits.Types.Rate? rate) =>
         rate is null || (rate is { Count: > 0, PeriodMs: > 0 } && rate.PeriodMs <= ClaimLimits.MaxDelay.TotalMilliseconds);
@@ -188,9 +213,10 @@ internal static class LeaseWrites
             new WorkOffer
             {
                 Work = offer.Work,
+                Queue = offer.Queue.ToLowerInvariant(),
+                RenamedTo = offer.RenamedTo,
                 Concurrency = offer.Concurrency,
-                Schedule = offer.Schedule,
-                KeepMs = offer.KeepMs,
+                Schedules = { offer.Schedules },
                 Limits = Copy(offer.Limits),
                 Shards = offer.Shards,
                 KeepFailedMs = offer.KeepFailedMs,

@@ -8,33 +8,65 @@ namespace Swarm.Jobs;
 // The commands that change schedules.
 internal sealed partial class ClaimCommandBatch
 {
-    private static SwarmException Declared(JobSchedule schedule) =>
-        new(
-            SwarmErrorCode.FailedPrecondition,
-            $"the code of the hosts has the schedule '{schedule.Id}'. Change it there, or use another id"
-        );
+    /// <summary>Checks the schedules that a host declares, and drops the fields that do not apply to them.</summary>
+    /// <exception cref="SwarmException">A schedule is not valid.</exception>
+    public static void ValidateSchedules(WorkOffer offer)
+    {
+        foreach (DeclaredSchedule schedule in offer.Schedules)
+        {
+            ClaimErrors.Require(ClaimRules.Of(offer.Work).IsJob, "a schedule needs a job kind");
+            ValidateScheduleId(schedule.Id);
+            schedule.Rule = ScheduledJobs.Validate(schedule.Rule);
+            schedule.Job = ValidateScheduledJob(schedule.Job).WithKeepMs(schedule.Job.KeepMs);
+        }
+    }
+
+    private static void ValidateScheduleId(string id) =>
+        ClaimErrors.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
+
+    private static JobSpec ValidateScheduledJob(JobSpec? job)
+    {
+        JobSpec sent = ValidateJob(job);
+        return new JobSpec
+        {
+            Arguments = sent.Arguments,
+            Headers = sent.Headers,
+            Partition = sent.Partition,
+            Priority = sent.Priority,
+        };
+    }
+
+    private bool IsStillDeclared(string id)
+    {
+        _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
+        return _leases.SelectMany(static lease => lease.Offers).Any(offer => offer.Schedules.Any(schedule => schedule.Id == id));
+    }
 
     private ClaimResult ChangeSchedule(ClaimCommand command)
     {
         string id = command.ScheduleId;
-        ClaimErrors.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
+        ValidateScheduleId(id);
         JobSchedule? stored = claims.FindSchedule(id);
-        if (stored is { IsDeclared: true } && command.ActionCase is Action.SetSchedule or Action.RemoveSchedule)
+        if (stored is { IsDeclared: true } && command.ActionCase is Action.SetSchedule or Action.RemoveSchedule && IsStillDeclared(id))
         {
-            throw Declared(stored);
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"a running host declares the schedule '{id}' with AddSchedule. Change or remove that call, or pause the schedule"
+            );
         }
 
         switch (command.ActionCase)
         {
             case Action.SetSchedule:
                 return SetSchedule(command, stored);
-            case Action.RemoveSchedule:
-                if (stored is not null)
-                {
-                    claims.RemoveSchedule(stored);
-                }
-
+            case Action.RemoveSchedule when stored is not null:
+                claims.RemoveSchedule(stored);
                 return Success;
+            case Action.RemoveSchedule:
+                return new ClaimResult { Change = ClaimResult.Types.Change.NotFound };
+            case Action.PauseSchedule when stored is { IsPaused: true }:
+            case Action.ResumeSchedule when stored is { IsPaused: false }:
+                return new ClaimResult { Change = ClaimResult.Types.Change.Unchanged };
             case Action.TriggerSchedule when stored is not null:
                 return Trigger(stored, command.Key, command.TriggerSchedule.KeepMs);
             case Action.PauseSchedule or Action.ResumeSchedule when stored is not null:
@@ -52,9 +84,9 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult SetSchedule(ClaimCommand command, JobSchedule? stored)
     {
         ClaimRules rules = ValidateTarget(command);
-        ClaimErrors.Require(rules.IsJob, "a schedule needs a queue");
+        ClaimErrors.Require(rules.IsJob, "a schedule needs a job kind");
         ScheduleRule rule = ScheduledJobs.Validate(command.SetSchedule.Rule);
-        if (!CronRule.TryParse(rule.Expression, rule.TimeZone, default, out _, out string? error))
+        if (!CronRule.TryParse(rule.Expression, (CronDialect)rule.Dialect, rule.TimeZone, default, out _, out string? error))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -62,16 +94,10 @@ internal sealed partial class ClaimCommandBatch
             );
         }
 
-        JobSpec sent = ValidateJob(command.SetSchedule.Job);
-        var job = new JobSpec
-        {
-            Arguments = sent.Arguments,
-            Headers = sent.Headers,
-            Partition = sent.Partition,
-            Priority = sent.Priority,
-        };
+        JobSpec job = ValidateScheduledJob(command.SetSchedule.Job);
         WorkStatus work = GetQueue(command.Work);
         JobSchedule schedule = ScheduledJobs.Change(stored, command.ScheduleId, rule, work.Work, job, claims.NowMs);
+        schedule.IsDeclared = false;
         if (schedule.Equals(stored))
         {
             return Success;
@@ -96,6 +122,7 @@ internal sealed partial class ClaimCommandBatch
         ValidateDelay(keepMs);
         WorkStatus work = GetWork(schedule.Work);
         Claim claim = ScheduledJobs.CreateJob(schedule, jobId, planned: null);
+        claim.Job.IsKeyGenerated = true;
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, keepMs);
         if (claims.Find(ClaimIds.Of(claim)) is null)
         {
@@ -106,6 +133,8 @@ internal sealed partial class ClaimCommandBatch
 
             AddBytes(work, claims.Enqueue(claim));
             work.Waiting++;
+            schedule.LastJobKey = jobId;
+            claims.Write(schedule);
         }
 
         return new ClaimResult { Work = claim.Work };

@@ -10,50 +10,24 @@ internal static class JobScheduler
     // Between two such steps, the jobs of the queue can start.
     private const int MaxSchedulesPerStep = 250;
 
-    /// <summary>Stores the schedule that the code of the newest host has for a queue, or removes one that it no longer has.</summary>
+    /// <summary>Stores the schedules that hosts declare for a job kind, and removes those that they no longer declare.</summary>
     public static bool TryDeclare(IControllerContext context, WorkIndex work, IEnumerable<HostIndex> hosts)
     {
-        JobSchedule? declared = work.Schedules.Declared;
-        if (declared is not null)
+        ScheduleIndex index = work.Schedules;
+        (bool IsPaused, bool HasHost) state = (work.Status!.IsKindOrQueuePaused(), work.UnusedSince is null);
+        foreach (JobSchedule schedule in index.Declared.Values)
         {
-            // It also depends on the hosts, and on the pause of the queue.
-            work.Schedules.Changed.Add(declared.Id);
-        }
-
-        // A host without the schedule must not switch it off, while another host has it.
-        HostIndex? newest = hosts
-            .Where(host => host.Offers(work))
-            .MaxBy(host => (host.GetOffer(work).Schedule is not null, host.Lease.Position));
-        if (newest?.GetOffer(work) is not { } offer)
-        {
-            return true;
-        }
-
-        if (offer.Schedule is null)
-        {
-            return declared is null || context.TryUpdateClaims(Remove);
-        }
-
-        return (offer.Schedule.Equals(declared?.Rule) && offer.KeepMs == declared.Job.KeepMs) || context.TryUpdateClaims(Declare);
-
-        void Remove(ClaimTransaction claims)
-        {
-            claims.RemoveSchedule(declared);
-            context.Log($"the schedule '{declared.Id}' has stopped, because the hosts have its queue only without a schedule");
-        }
-
-        void Declare(ClaimTransaction claims)
-        {
-            string id = ClaimIds.GetName(work.Id);
-            JobSchedule? stored = claims.FindSchedule(id);
-            if (stored is { IsDeclared: false })
+            // This runs whenever a job changes, so a busy kind must not replan all its schedules each time.
+            if (state != index.PlannedFor || ScheduledJobs.HasDedicatedKind(schedule))
             {
-                context.Log($"the schedule '{id}' of the code replaces the one that was set at run time");
+                index.Changed.Add(schedule.Id);
             }
-
-            var job = new JobSpec { KeepMs = offer.KeepMs };
-            claims.Write(ScheduledJobs.Change(stored, id, offer.Schedule, work.Id, job, claims.NowMs).WithIsDeclared(true));
         }
+
+        index.PlannedFor = state;
+        IEnumerable<DeclaredSchedule> offered = hosts.Where(host => host.Offers(work)).SelectMany(host => host.GetOffer(work).Schedules);
+        List<string> ids = [.. offered.Select(static schedule => schedule.Id).Union(index.Declared.Keys)];
+        return ids.TrueForAll(id => TryReconcile(context, work, hosts, id));
     }
 
     /// <summary>Checks the next schedules that have changed or are due.</summary>
@@ -100,5 +74,45 @@ internal static class JobScheduler
         }
 
         return true;
+    }
+
+    private static bool TryReconcile(IControllerContext context, WorkIndex work, IEnumerable<HostIndex> hosts, string id)
+    {
+        JobSchedule? stored = work.Schedules.Declared.GetValueOrDefault(id) ?? ClaimRecords.FindSchedule(context.Head, id);
+
+        // Search all kinds: while a deployment moves a schedule to another kind, the two must agree on a winner.
+        HostIndex? newest = hosts
+            .Where(host => !host.Lease.HasEnded && host.Schedules.ContainsKey(id))
+            .MaxBy(static host => host.Lease.Position);
+        if (newest is null)
+        {
+            // If no host has the job kind, this may be an outage rather than a deployment.
+            return work.UnusedSince is not null || context.TryUpdateClaims(Remove);
+        }
+
+        (string target, DeclaredSchedule wanted) = newest.Schedules[id];
+        bool isCurrent =
+            stored is { IsDeclared: true } && stored.Work == target && stored.Rule.Equals(wanted.Rule) && stored.Job.Equals(wanted.Job);
+        return isCurrent || context.TryUpdateClaims(Declare);
+
+        void Remove(ClaimTransaction claims)
+        {
+            if (claims.FindSchedule(id) is { IsDeclared: true } obsolete)
+            {
+                claims.RemoveSchedule(obsolete);
+                context.Log($"the schedule '{id}' was removed, because the hosts of its job kind no longer declare it");
+            }
+        }
+
+        void Declare(ClaimTransaction claims)
+        {
+            JobSchedule? previous = claims.FindSchedule(id);
+            if (previous is { IsDeclared: false })
+            {
+                context.Log($"the declared schedule '{id}' replaces the one that was set at run time");
+            }
+
+            claims.Write(ScheduledJobs.Change(previous, id, wanted.Rule, target, wanted.Job, claims.NowMs).WithIsDeclared(true));
+        }
     }
 }

@@ -22,8 +22,11 @@ internal sealed class ScheduleIndex
     /// <summary>Gets the ids of the schedules to check. Some can have been removed.</summary>
     public WorkQueue<string> Changed { get; } = new();
 
-    /// <summary>Gets the schedule that the code of the hosts has. Null if there is none.</summary>
-    public JobSchedule? Declared { get; private set; }
+    /// <summary>Gets the schedules that hosts have declared in code, by id.</summary>
+    public SortedDictionary<string, JobSchedule> Declared { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets the state of the job kind for which the declared schedules were last planned.</summary>
+    public (bool IsPaused, bool HasHost) PlannedFor { get; set; }
 
     public DateTimeOffset? NextDue => _due.Count == 0 ? null : _due.Min.Due;
 
@@ -50,7 +53,11 @@ internal sealed class ScheduleIndex
     {
         _dueById.Add(schedule.Id, null);
         Changed.Add(schedule.Id);
-        Declared = schedule.IsDeclared ? schedule : Declared;
+        if (schedule.IsDeclared)
+        {
+            Declared.Add(schedule.Id, schedule);
+        }
+
         if (schedule.Status.Problem.Length > 0)
         {
             _problems.Add(schedule.Id, schedule.Status.Problem);
@@ -62,7 +69,7 @@ internal sealed class ScheduleIndex
         SetDue(id, null);
         _dueById.Remove(id);
         _problems.Remove(id);
-        Declared = Declared?.Id == id ? null : Declared;
+        Declared.Remove(id);
     }
 
     public void SetDue(string id, DateTimeOffset? due)

@@ -19,9 +19,12 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     private static readonly TimeSpan NoDeadline = TimeSpan.FromDays(100 * 365);
 
+    private CronRule? _rule;
+
     protected override string Rule => $"{schedule.Rule.Expression} ({schedule.Rule.TimeZone})";
 
-    protected override bool IsPaused => schedule.IsPaused || (schedule.IsDeclared && work.Status!.IsPaused);
+    // Switching to an expression that never fires silences earlier failures, as a pause does. No later occurrence could clear them.
+    protected override bool IsPaused => schedule.IsPaused || (schedule.IsDeclared && work.Status!.IsKindOrQueuePaused()) || NeverFires;
 
     protected override DateTimeOffset? ChangedAt => DateTimeOffset.FromUnixTimeMilliseconds(schedule.ChangedMs);
 
@@ -39,6 +42,42 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     protected override bool IsParallel => schedule.Rule.Overlap == Overlap.Allow;
 
+    private bool NeverFires => Status.Next is null && _rule?.GetNext(ChangedAt!.Value) is null;
+
+    /// <summary>Gets whether a schedule runs a handler without arguments, whose job kind is named after it.</summary>
+    public static bool HasDedicatedKind(JobSchedule stored) => stored is { IsDeclared: true, Job.Arguments.IsEmpty: true };
+
+    /// <summary>Fills in the last job of a schedule for a response, from the history if the job has been deleted.</summary>
+    public static JobSchedule AddLastJob(IStoreReader state, JobSchedule copy)
+    {
+        if (ClaimRecords.FindClaim(state, ClaimIds.Of(copy.Work, copy.LastJobKey)) is { } job)
+        {
+            copy.LastJobState = job.State;
+            copy.LastJob = new JobRun
+            {
+                Key = job.Key,
+                Planned = job.Job.Planned,
+                AddedMs = ClaimExplanation.GetAddedMs(job),
+                StartedMs = job.Job.LastRun?.StartedMs ?? 0,
+                EndedMs = job.State is State.Waiting or State.Running ? 0 : job.SinceMs,
+                Error = ForeignText.Cut(job.Error, MaxShortReason),
+                ErrorType = job.Job.ErrorType,
+            };
+            return copy;
+        }
+
+        List<JobRun> runs = [.. HistoryRecords.FindRuns(state, copy)];
+        copy.LastJob = runs.Find(run => run.Key == copy.LastJobKey) ?? runs.FirstOrDefault();
+        copy.LastJobState = copy.LastJob?.Outcome switch
+        {
+            JobRun.Types.Outcome.Succeeded => State.Succeeded,
+            JobRun.Types.Outcome.Failed => State.Failed,
+            JobRun.Types.Outcome.Cancelled => State.Cancelled,
+            _ => State.Waiting,
+        };
+        return copy;
+    }
+
     /// <summary>Checks the sizes of a rule, and returns a copy without unknown fields.</summary>
     /// <exception cref="SwarmException">The rule is not valid.</exception>
     public static ScheduleRule Validate(ScheduleRule? rule)
@@ -47,6 +86,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             rule is { MaxMissed: <= ClaimLimits.MaxMissedTimes }
                 && ClaimIds.IsValidKey(rule.Expression)
                 && ClaimIds.IsValidKey(rule.TimeZone)
+                && Enum.IsDefined(rule.Dialect)
                 && Enum.IsDefined(rule.Missed)
                 && Enum.IsDefined(rule.Overlap),
             "the schedule is not valid"
@@ -54,6 +94,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         return new ScheduleRule
         {
             Expression = rule.Expression,
+            Dialect = rule.Dialect,
             TimeZone = rule.TimeZone,
             Missed = rule.Missed,
             MaxMissed = rule.MaxMissed,
@@ -65,7 +106,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, string work, JobSpec job, long nowMs)
     {
         JobSchedule changed = stored?.Clone() ?? new JobSchedule { Id = id, Status = new() };
-        if (stored?.Rule.Expression != rule.Expression || stored.Rule.TimeZone != rule.TimeZone)
+        if (stored?.Rule.Expression != rule.Expression || stored.Rule.TimeZone != rule.TimeZone || stored.Rule.Dialect != rule.Dialect)
         {
             changed.ChangedMs = nowMs;
             changed.Status.Rule = "";
@@ -73,8 +114,9 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         if (stored?.Work != work)
         {
-            // The jobs of these entries are in another queue.
+            // The jobs of these entries are of another kind.
             changed.Status.History.Clear();
+            changed.LastJobKey = "";
         }
 
         changed.Rule = rule;
@@ -103,7 +145,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         [NotNullWhen(false)] out string? problem
     )
     {
-        if (!CronRule.TryParse(schedule.Rule.Expression, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
+        var dialect = (CronDialect)schedule.Rule.Dialect;
+        if (!CronRule.TryParse(schedule.Rule.Expression, dialect, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
         {
             return false;
         }
@@ -116,6 +159,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             _ => CronOverlap.Skip,
         };
         rule = rule.With(overlap, schedule.Rule.Missed == Missed.Skip ? rule.Deadline : NoDeadline);
+        _rule = rule;
         return true;
     }
 
@@ -171,6 +215,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         {
             CancelReplaced(claims);
             changed.Runs = starting.Run;
+            changed.LastJobKey = GetKey(starting);
             AddJob(claims, changed, starting);
         }
 
@@ -213,7 +258,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     {
         DateTime time = run.Times.First.ToDateTime();
         string text = time.ToString(time.Second == 0 ? "yyyy-MM-dd'T'HH:mm'Z'" : "yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        return schedule.IsDeclared ? text : $"{schedule.Id}@{text}";
+        return HasDedicatedKind(schedule) ? text : $"{schedule.Id}@{text}";
     }
 
     private Claim? FindJob(PlannedRun run, IStoreReader? state = null) =>

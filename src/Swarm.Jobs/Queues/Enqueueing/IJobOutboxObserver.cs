@@ -8,6 +8,6 @@ namespace Swarm.Jobs;
 public interface IJobOutboxObserver
 {
     /// <summary>Called after a job is written to the database. The transaction may still roll back.</summary>
-    /// <param name="payload">The payload from <see cref="JobPipeline.CreateOutboxClient"/>.</param>
-    void OnSaved(ReadOnlyMemory<byte> payload);
+    /// <param name="job">The job from <see cref="JobPipeline.CreateOutboxClient"/>.</param>
+    void OnSaved(OutboxJob job);
 }

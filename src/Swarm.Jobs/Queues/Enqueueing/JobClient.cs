@@ -2,11 +2,12 @@
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
+using Swarm.Core;
 
 namespace Swarm.Jobs;
 
 /// <summary>Runs the middleware for a job, checks its options, and sends its command to a sink.</summary>
-/// <param name="catalog">The queues.</param>
+/// <param name="catalog">The job kinds.</param>
 /// <param name="services">The scope of the caller, from which the middleware gets its services.</param>
 /// <param name="sink">Receives the commands.</param>
 internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, JobSink sink) : IJobClient
@@ -68,6 +69,53 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
     }
 
+    public async Task<JobResult> EnqueueAndWaitAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options,
+        JobWaitUntil until,
+        CancellationToken cancellationToken = default
+    )
+    {
+        // A call that cannot wait must fail before it enqueues.
+        if (!Enum.IsDefined(until))
+        {
+            throw new ArgumentOutOfRangeException(nameof(until));
+        }
+
+        if (sink is not (ClusterJobSink or RemoteJobSink))
+        {
+            throw new NotSupportedException("An outbox or a test double cannot wait for a job. Use EnqueueAsync.");
+        }
+
+        IJobManager manager = services.GetRequiredService<IJobManager>();
+        ClaimCommand? deletion = null;
+        EnqueueResult added = await EnqueueAsync(job, options, Retain, cancellationToken);
+        try
+        {
+            JobResult result = await manager.WaitAsync(added.Id, until, cancellationToken);
+            if (deletion is not null && sink is ClusterJobSink)
+            {
+                sink.Runner.Report(deletion);
+            }
+
+            return result;
+        }
+        catch (SwarmException e) when (e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.PermissionDenied)
+        {
+            string message = $"the job '{added.Id}' is stored, so do not enqueue it again. Only the wait for it has failed";
+            throw new SwarmException(e.Code, message, e) { Reason = ClaimReasons.JobStored, Arguments = [added.Id] };
+        }
+
+        void Retain(ClaimCommand command)
+        {
+            if (command.Enqueue.Job.KeepMs == 0)
+            {
+                command.Enqueue.Job.KeepMs = (long)ShortRetention.TotalMilliseconds;
+                deletion = command.WithDelete(new());
+            }
+        }
+    }
+
     /// <summary>Enqueues a job, and lets the caller change the command just before it is sent.</summary>
     public async Task<EnqueueResult> EnqueueAsync<TJob>(
         TJob job,
@@ -80,51 +128,55 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         ArgumentNullException.ThrowIfNull(job);
         return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
 
-        async Task<EnqueueResult> SendAsync(EnqueueOptions final)
+        async Task<EnqueueResult> SendAsync(TJob arguments, EnqueueOptions final, CancellationToken token)
         {
-            ClaimCommand command = CreateCommand(queue, queue.Serialize(job), final);
+            ClaimCommand command = CreateCommand(queue, queue.Serialize(arguments), final);
             change?.Invoke(command);
-            ClaimResult result = await sink.SendAsync(command, cancellationToken);
+            ClaimResult result = await sink.SendAsync(command, token);
             JobState? existing = result.HasExistingState ? (JobState)result.ExistingState : null;
             EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
             return new EnqueueResult
             {
-                Id = command.Key,
-                Queue = queue.Name,
+                // The unique key may belong to a job that is stored under a former name.
+                Id = $"{(result.Work.Length > 0 ? ClaimIds.GetName(result.Work) : queue.Name)}:{command.Key}",
                 Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
                 ExistingState = existing,
-                IsDeletedOnSuccess = final.Id is null && !sink.StoresLater,
             };
         }
     }
 
     /// <summary>Runs the middleware around a call that stores a job.</summary>
-    public Task<EnqueueResult> RunMiddlewareAsync(
-        object job,
+    public Task<EnqueueResult> RunMiddlewareAsync<TJob>(
+        TJob job,
         QueueWork queue,
         EnqueueOptions options,
-        Func<EnqueueOptions, Task<EnqueueResult>> send,
+        Func<TJob, EnqueueOptions, CancellationToken, Task<EnqueueResult>> send,
         CancellationToken cancellationToken
     )
     {
-        return catalog.HasMiddleware ? RunAsync() : send(options);
+        return catalog.HasMiddleware ? RunAsync() : send(job, options, cancellationToken);
 
         async Task<EnqueueResult> RunAsync()
         {
             // A singleton has no scope, but the middleware can need scoped services.
             await using AsyncServiceScope? own = services == catalog.Root ? services.CreateAsyncScope() : null;
             JobMiddleware[] all = [.. (own?.ServiceProvider ?? services).GetServices<JobMiddleware>()];
-            var context = new EnqueueContext(job, queue.Name, options);
-            return await CallAsync(0);
+            return await CallAsync(0, new EnqueueContext(job!, queue.Name, options), cancellationToken);
 
-            async Task<EnqueueResult> CallAsync(int index)
+            async Task<EnqueueResult> CallAsync(int index, EnqueueContext context, CancellationToken token)
             {
-                if (index == all.Length)
+                ArgumentNullException.ThrowIfNull(context);
+                if (context.Job is not TJob arguments || context.Kind != queue.Name)
                 {
-                    return await send(GetFinalOptions(context));
+                    throw new ArgumentException("Middleware cannot change a job's type or kind. Enqueue another job instead.", nameof(context));
                 }
 
-                Task<EnqueueResult>? call = all[index].EnqueueAsync(context, () => CallAsync(index + 1), cancellationToken);
+                if (index == all.Length)
+                {
+                    return await send(arguments, GetFinalOptions(context), token);
+                }
+
+                Task<EnqueueResult>? call = all[index].EnqueueAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token);
                 return (call is null ? null : await call)
                     ?? throw new InvalidOperationException(
                         $"{all[index].GetType().Name}.EnqueueAsync has returned null. Return the result of next."
@@ -137,10 +189,11 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     public ClaimCommand CreateCommand(QueueWork queue, ByteString data, EnqueueOptions options)
     {
         Validate(options);
-        string id = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id);
+        string id = options.UniqueKey is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.UniqueKey);
         var job = new JobSpec
         {
-            AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+            AddId = options.UniqueKey is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+            IsKeyGenerated = options.UniqueKey is null,
             Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
             Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
             Priority = (int)options.Priority,
@@ -148,7 +201,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             Headers = HeaderCodec.Write(options.Headers),
             DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
             RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
-            KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
+            KeepMs = (long)(options.UniqueKey is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
         };
         return new ClaimCommand
         {
@@ -158,16 +211,16 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             {
                 Job = job,
                 Limit = (uint)queue.Options.MaxJobs,
-                IfExists = (ClaimCommand.Types.IfExists)options.IfExists,
-                HasPredecessorExisted = options.After?.SucceededIfMissing == true,
+                UniqueUntil = (ClaimCommand.Types.Uniqueness)options.UniqueUntil,
+                ReplacesWaiting = options.OnConflict == OnConflict.Replace,
                 After = GetClaimId(options.After),
-                Batch = GetClaimId(options.Batch),
+                Batch = GetClaimId(options.Batch?.Id),
             },
         };
     }
 
-    private static string GetClaimId(JobReference? job) =>
-        job is null ? "" : ClaimIds.Of(ClaimIds.OfWork(WorkKind.Job, job.Queue), job.Id);
+    private static string GetClaimId(string? id) =>
+        JobId.TryParse(id, out string? kind, out string? key) ? ClaimIds.Of(ClaimIds.OfWork(WorkKind.Job, kind), key) : "";
 
     private static EnqueueOptions GetFinalOptions(EnqueueContext context)
     {
@@ -190,10 +243,14 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             _ when options.Delay > ClaimLimits.MaxDelay => "Delay can be at most 366 days. Use RunAt for a later time",
             _ when options.RunAt > ClaimLimits.MaxRunAt => "RunAt must be before the year 2200",
             { RunAt: not null, Delay.Ticks: > 0 } => "Set Delay or RunAt, and not both",
-            { Id: null, IfExists: not ExistingJob.Keep } => "IfExists needs an Id. Set one",
-            { IfExists: >= ExistingJob.KeepWhileWaiting } and not { After: null, Batch: null } =>
-                "A job with After or Batch cannot replace one that has not ended. Use another value of IfExists",
-            _ when !Enum.IsDefined(options.IfExists) || !Enum.IsDefined(options.Priority) => "Use a defined value of IfExists and Priority",
+            { UniqueKey: null } and not { UniqueUntil: UniqueUntil.Expired, OnConflict: OnConflict.Keep } =>
+                "UniqueUntil and OnConflict require a UniqueKey",
+            ({ UniqueUntil: UniqueUntil.Started } or { OnConflict: OnConflict.Replace }) and not { After: null, Batch: null } =>
+                "A job with After or Batch cannot use UniqueUntil.Started or OnConflict.Replace",
+            { After: { } after } when GetClaimId(after).Length == 0 => $"After is '{after}', which is not a job id. Pass an EnqueueResult.Id",
+            { Batch: { } batch } when GetClaimId(batch.Id).Length == 0 => $"'{batch.Id}' is not a batch id. Get the batch from IJobBatches",
+            _ when !Enum.IsDefined(options.UniqueUntil) || !Enum.IsDefined(options.OnConflict) || !Enum.IsDefined(options.Priority) =>
+                "Use defined values for UniqueUntil, OnConflict and Priority",
             _ => null,
         };
         if (problem is not null)

@@ -5,10 +5,10 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>The queue to which the leader adds a job for each failed job of another queue.</summary>
+/// <summary>The job kind to which the leader adds a job for each failed job of another kind.</summary>
 internal sealed class FailureQueueWork<TJob, THandler>(
     WorkOffer offer,
-    JobQueueOptions options,
+    JobOptions options,
     IServiceProvider services,
     JsonTypeInfo<TJob> json
 ) : QueueWork(offer, options, services)
@@ -20,8 +20,8 @@ internal sealed class FailureQueueWork<TJob, THandler>(
         return new FailedJob<TJob>
         {
             Job = TypedQueueWork<TJob>.Deserialize(job.Arguments, json),
-            Id = failure.Key,
-            Error = JobInfo.CreateError(failure.Error, failure.ErrorType),
+            Id = $"{Name[..^ClaimIds.FailureSuffix.Length]}:{failure.Key}",
+            Error = new JobError { Message = failure.Error, ExceptionType = failure.ErrorType.Length == 0 ? null : failure.ErrorType },
         };
     }
 

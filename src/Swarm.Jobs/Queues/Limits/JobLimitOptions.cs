@@ -13,7 +13,7 @@ public sealed class JobLimitOptions
 
     /// <summary>Gets or sets how many jobs of each <see cref="EnqueueOptions.Partition"/> run at the same time.</summary>
     /// <value>Default: null, which means no limit. At least 1.</value>
-    public int? PerPartition { get; set; }
+    public int? MaxConcurrencyPerPartition { get; set; }
 
     /// <summary>Gets or sets how many attempts start in any period.</summary>
     /// <value>Default: null, which means no limit.</value>
@@ -23,15 +23,13 @@ public sealed class JobLimitOptions
     /// <value>Default: null, which means no limit.</value>
     public JobRate? RatePerPartition { get; set; }
 
-    internal JobLimitOptions Copy() => (JobLimitOptions)MemberwiseClone();
-
     internal QueueLimits? ToMessage() =>
-        (MaxConcurrency, PerPartition, Rate, RatePerPartition) is (null, null, null, null)
+        (MaxConcurrency, MaxConcurrencyPerPartition, Rate, RatePerPartition) is (null, null, null, null)
             ? null
             : new QueueLimits
             {
                 Total = (uint)(MaxConcurrency ?? 0),
-                PerPartition = (uint)(PerPartition ?? 0),
+                PerPartition = (uint)(MaxConcurrencyPerPartition ?? 0),
                 Rate = Rate?.ToMessage(),
                 RatePerPartition = RatePerPartition?.ToMessage(),
             };

@@ -20,17 +20,42 @@ internal sealed class HostedAttempt : JobAttempt
 
     internal ClaimRun? Run => Holder?.Run;
 
+    /// <summary>Gets or sets the token that the innermost middleware passed on.</summary>
+    internal CancellationToken MiddlewareToken { get; set; }
+
     internal string ResultText => base.Result.Text;
 
     public override JobResult Result => new HostedResult { Text = ResultText };
 
     public override bool IsHeld => Run?.IsHeld ?? true;
 
-    public static HostedAttempt Of(Claim claim, (ClaimRun, ClaimRunner)? holder) =>
+    public override JobCancellationReason CancellationReason
+    {
+        get
+        {
+            // The runner writes Stop once, before it cancels the token, so checking the token first makes this safe on any thread.
+            if (Run is not { Cancellation.IsCancellationRequested: true } run)
+            {
+                return MiddlewareToken.IsCancellationRequested ? JobCancellationReason.Middleware : JobCancellationReason.None;
+            }
+
+            return run.Stop switch
+            {
+                StopReason.Cancelled => JobCancellationReason.Canceled,
+                StopReason.TimedOut => JobCancellationReason.Timeout,
+                StopReason.Shutdown => JobCancellationReason.Shutdown,
+                _ => JobCancellationReason.LeaseLost,
+            };
+        }
+    }
+
+    public static HostedAttempt Of(Claim claim, QueueWork kind, (ClaimRun, ClaimRunner)? holder) =>
         new()
         {
-            JobId = claim.Key,
-            Queue = ClaimIds.GetName(claim.Work),
+            JobId = $"{kind.Name}:{claim.Key}",
+            UniqueKey = claim.Key,
+            Kind = kind.Name,
+            Queue = kind.Offer.Queue,
             Number = (int)claim.Failures + 1,
             FencingToken = claim.FencingToken,
             Holder = holder,
@@ -38,17 +63,25 @@ internal sealed class HostedAttempt : JobAttempt
             ScheduledAt = claim.Job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
             Partition = claim.Job.Partition.Length == 0 ? null : claim.Job.Partition,
             Headers = HeaderCodec.Read(claim.Job.Headers),
-            Batch = claim.Job.Batch.Length == 0 ? null : ReadReference(claim.Job.Batch),
+            Batch = claim.Job.Batch.Length == 0 ? null : ReadBatch(claim.Job.Batch, kind.Services),
             BatchResult = claim.Job.BatchCounts is null ? null : ReadCounts(claim.Job.BatchCounts),
             Checkpoint = claim.Job.Checkpoint.ToStringUtf8(),
         };
 
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
-    public override void SetResult<T>(T value) => SetResult(value, MessageJson.Create<T>());
+    public override void SetResult<T>(T value) => SetResult(value, JobJson.Create<T>());
 
-    public override void SetResult<T>(T value, JsonTypeInfo<T> json) =>
+    public override void SetResult<T>(T value, JsonTypeInfo<T> json)
+    {
+        if (JobJson.FindProblem(json) is { } problem)
+        {
+            // A retry would only repeat the job's work.
+            throw new PermanentJobException(problem);
+        }
+
         SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
+    }
 
     public override async Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
     {
@@ -69,15 +102,15 @@ internal sealed class HostedAttempt : JobAttempt
         }
     }
 
-    private static JobReference? ReadReference(string claimId) =>
-        claimId.Split('/', 3) is [_, var queue, var id] ? new JobReference(queue, id) { SucceededIfMissing = true } : null;
+    private static BatchHandle? ReadBatch(string claimId, IServiceProvider services) =>
+        claimId.Split('/', 3) is [_, var kind, var key] ? new BatchHandle(kind, key, services) : null;
 
-    private static JobBatchResult ReadCounts(JobBatch.Types.Counts counts) =>
+    private static JobBatchResult ReadCounts(BatchRecord.Types.Counts counts) =>
         new()
         {
             Succeeded = counts.Succeeded,
             Failed = counts.Failed,
-            Cancelled = counts.Cancelled,
+            Canceled = counts.Cancelled,
         };
 }
 
@@ -87,5 +120,5 @@ internal sealed class HostedResult : JobResult
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
     public override T? Read<T>()
-        where T : default => Read(MessageJson.Create<T>());
+        where T : default => Read(JobJson.Create<T>());
 }

@@ -6,7 +6,7 @@ namespace Swarm.Jobs;
 /// <summary>The scope of all log lines of an attempt. Immutable.</summary>
 internal sealed class JobLogScope(JobAttempt attempt) : IReadOnlyList<KeyValuePair<string, object?>>
 {
-    public int Count => 3;
+    public int Count => 4;
 
     public KeyValuePair<string, object?> this[int index] =>
         index switch
@@ -14,6 +14,7 @@ internal sealed class JobLogScope(JobAttempt attempt) : IReadOnlyList<KeyValuePa
             0 => new("JobQueue", attempt.Queue),
             1 => new("JobId", attempt.JobId),
             2 => new("JobAttempt", attempt.Number),
+            3 => new("JobKind", attempt.Kind),
             _ => throw new ArgumentOutOfRangeException(nameof(index)),
         };
 
@@ -22,5 +23,5 @@ internal sealed class JobLogScope(JobAttempt attempt) : IReadOnlyList<KeyValuePa
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    public override string ToString() => $"JobQueue:{attempt.Queue} JobId:{attempt.JobId} JobAttempt:{attempt.Number}";
+    public override string ToString() => $"JobQueue:{attempt.Queue} JobId:{attempt.JobId} JobAttempt:{attempt.Number} JobKind:{attempt.Kind}";
 }

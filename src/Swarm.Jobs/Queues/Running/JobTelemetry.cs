@@ -45,18 +45,20 @@ internal sealed class JobTelemetry : IDisposable
     );
 
     private readonly string _operation;
-    private readonly string _job;
+    private readonly string _kind;
+    private readonly string? _queue;
     private readonly TimeProvider _time;
     private readonly long _started;
     private readonly ILogger _logger;
     private readonly Activity? _activity;
     private string? _errorType;
 
-    private JobTelemetry(string operation, string work, string jobId, string traceParent, ClaimRunner runner)
+    private JobTelemetry(string operation, string work, string key, string? queue, string traceParent, ClaimRunner runner)
     {
         _logger = runner.Logger;
         _operation = operation;
-        _job = ClaimIds.GetName(work);
+        _kind = ClaimIds.GetName(work);
+        _queue = queue;
         _time = runner.ApplicationTime;
         _started = _time.GetTimestamp();
         if (!Activities.HasListeners())
@@ -78,8 +80,8 @@ internal sealed class JobTelemetry : IDisposable
         {
             ClaimLog.CallbackFailed(_logger, Listener, e);
         }
-        _activity?.DisplayName = $"{operation} {_job}";
-        _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", jobId);
+        _activity?.DisplayName = $"{operation} {_kind}";
+        _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", $"{_kind}:{key}");
     }
 
     /// <summary>Gets the id of the trace. Null if nobody listens.</summary>
@@ -89,15 +91,15 @@ internal sealed class JobTelemetry : IDisposable
     public static JobTelemetry StartSend(ClaimCommand command, ClaimRunner runner)
     {
         JobSpec job = command.Enqueue.Job;
-        var send = new JobTelemetry(Send, command.Work, command.Key, job.TraceParent, runner);
+        var send = new JobTelemetry(Send, command.Work, command.Key, queue: null, job.TraceParent, runner);
 
         // A job from an outbox already has the context of its caller.
         job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : job.TraceParent;
         return send;
     }
 
-    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) =>
-        new(Process, claim.Work, claim.Key, claim.Job.TraceParent, runner);
+    public static JobTelemetry StartProcess(Claim claim, string queue, ClaimRunner runner) =>
+        new(Process, claim.Work, claim.Key, queue, claim.Job.TraceParent, runner);
 
     public void Fail(Exception error)
     {
@@ -144,8 +146,15 @@ internal sealed class JobTelemetry : IDisposable
         {
             { "messaging.system", "swarm" },
             { "messaging.operation.name", _operation },
-            { "messaging.destination.name", _job },
+            { "messaging.destination.name", _kind },
         };
+
+        // The hosts that run a kind choose its queue, so a sender cannot know it.
+        if (_queue is not null)
+        {
+            tags.Add("swarm.job.queue", _queue);
+        }
+
         if (_errorType is not null)
         {
             tags.Add("error.type", _errorType);

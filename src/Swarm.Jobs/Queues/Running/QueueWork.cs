@@ -7,8 +7,8 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Runs the attempts of the jobs of one queue, and decides about their retries.</summary>
-internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, IServiceProvider services) : ClaimWork(offer)
+/// <summary>Runs the attempts of the jobs of one kind, and decides about their retries.</summary>
+internal abstract class QueueWork(WorkOffer offer, JobOptions options, IServiceProvider services) : ClaimWork(offer)
 {
     // The timeouts of the handler's own calls fire right after a pause.
     private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
@@ -23,23 +23,16 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
 
     public string Name { get; } = ClaimIds.GetName(offer.Work);
 
-    /// <summary>Gets the type with which callers select the queue. Null for the queue of a schedule or of failures.</summary>
+    /// <summary>Gets the type with which callers select the kind. Null for a schedule without arguments or a failure handler.</summary>
     public Type? Type { get; init; }
 
-    public JobQueueOptions Options => options;
+    public IServiceProvider Services { get; } = services;
 
-    public override bool IsOffered => options.Concurrency > 0;
+    public JobOptions Options => options;
+
+    public override bool IsOffered => Offer.Concurrency > 0;
 
     public override TimeSpan ShutdownGrace => options.ShutdownGrace;
-
-    public static WorkOffer CreateOffer(string id, JobQueueOptions options) =>
-        new()
-        {
-            Work = id,
-            Concurrency = (uint)options.Concurrency,
-            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
-            Limits = options.Limits.ToMessage(),
-        };
 
     public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)
     {
@@ -47,7 +40,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         using AttemptTimer? timer = options.Timeout is { } timeout ? new AttemptTimer(run, runner, timeout) : null;
         try
         {
-            HostedAttempt attempt = HostedAttempt.Of(run.Claim, (run, runner));
+            HostedAttempt attempt = HostedAttempt.Of(run.Claim, this, (run, runner));
             await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
             return CreateSuccess(run, attempt.ResultText);
         }
@@ -104,13 +97,19 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         await using AsyncServiceScope scope = _scopes.CreateAsyncScope();
         scope.ServiceProvider.GetRequiredService<CurrentJob>().Attempt = attempt;
         JobMiddleware[] middleware = _hasMiddleware ? [.. scope.ServiceProvider.GetServices<JobMiddleware>()] : [];
-        await CallAsync(0);
+        await CallAsync(0, new JobContext(job, attempt), stop);
 
-        Task CallAsync(int index)
+        Task CallAsync(int index, JobContext context, CancellationToken token)
         {
+            ArgumentNullException.ThrowIfNull(context);
+            if (context.Attempt != attempt)
+            {
+                throw new ArgumentException("Middleware cannot replace the attempt. Pass on the one you received.", nameof(context));
+            }
+
             if (index < middleware.Length)
             {
-                return middleware[index].HandleAsync(job, attempt, () => CallAsync(index + 1), stop)
+                return middleware[index].HandleAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token)
                     ?? throw new InvalidOperationException(
                         $"{middleware[index].GetType().Name}.HandleAsync has returned null. Return the task of next."
                     );
@@ -118,14 +117,17 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
 
             // Middleware that waits would leave the thread, so only the handler gets it.
             return options.UseDedicatedThreads && attempt.Holder is var (run, runner)
-                ? runner.RunBlockingCodeAsync(run, StartAsync)
-                : StartAsync();
+                ? runner.RunBlockingCodeAsync(run, () => StartAsync(context.Job, token))
+                : StartAsync(context.Job, token);
         }
 
-        async Task StartAsync()
+        async Task StartAsync(object arguments, CancellationToken token)
         {
+            // Whatever token the middleware passes, the handler must still stop when the host loses its lease.
+            using CancellationTokenSource? linked = token == stop ? null : CancellationTokenSource.CreateLinkedTokenSource(token, stop);
+            attempt.MiddlewareToken = linked is null ? CancellationToken.None : token;
             using ITimer? started = attempt.Holder is var (run, runner) ? ReportStartLater(run, runner) : null;
-            await CallHandlerAsync(scope.ServiceProvider, job, attempt, stop);
+            await CallHandlerAsync(scope.ServiceProvider, arguments, attempt, linked?.Token ?? stop);
         }
     }
 
@@ -218,7 +220,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     private async Task HandleAsync(ClaimRun run, HostedAttempt attempt, ClaimRunner runner)
     {
         ClaimRun.Current = run;
-        using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);
+        using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, Offer.Queue, runner);
         long started = runner.ApplicationTime.GetTimestamp();
         try
         {

@@ -8,16 +8,16 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>A queue whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
+/// <summary>A job kind whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
 /// <typeparam name="TJob">The type of the jobs.</typeparam>
-/// <param name="offer">What the leader learns about the queue.</param>
+/// <param name="offer">What the leader learns about the kind.</param>
 /// <param name="options">Its options.</param>
 /// <param name="services">The services of the application.</param>
 /// <param name="json">Converts the jobs.</param>
 /// <param name="getHandler">Gets the handler from a scope. Null if this host only enqueues.</param>
 internal sealed class TypedQueueWork<TJob>(
     WorkOffer offer,
-    JobQueueOptions options,
+    JobOptions options,
     IServiceProvider services,
     JsonTypeInfo<TJob> json,
     Func<IServiceProvider, IJobHandler<TJob>>? getHandler
@@ -44,19 +44,19 @@ internal sealed class TypedQueueWork<TJob>(
 
     public override object Read(JobRecord job)
     {
-        // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former queue with its name.
-        if (Offer.Schedule is not null && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
+        // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former kind with its name.
+        if (typeof(TJob) == typeof(EmptyJob) && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
         {
             const string Message =
-                "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
+                "This job has arguments, but this host has a schedule with the name of its kind. Give the schedule another name.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 
         // A job whose members all have defaults accepts the empty job of such a schedule.
-        if (Offer.Schedule is null && job is { Planned: not null, Arguments.IsEmpty: true })
+        if (typeof(TJob) != typeof(EmptyJob) && job is { Planned: not null, Arguments.IsEmpty: true })
         {
             const string Message =
-                "This job is a run of a schedule, but this host has a queue with its name. Give the schedule another name.";
+                "This job is a run of a schedule, but this host has a job kind with its name. Give the schedule another name.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 
@@ -80,6 +80,6 @@ internal sealed class TypedQueueWork<TJob>(
 
     protected override Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop) =>
         getHandler is null
-            ? throw new InvalidOperationException($"This host has no handler for {typeof(TJob).Name}. Pass one to AddJobQueue.")
+            ? throw new InvalidOperationException($"This host has no handler for {typeof(TJob).Name}. Pass one to AddJob.")
             : getHandler(scope).HandleAsync((TJob)job, attempt, stop);
 }

@@ -3,5 +3,8 @@ using System.Text.Json.Serialization;
 
 namespace Swarm.Jobs;
 
+/// <summary>The job of a handler that takes no arguments.</summary>
+internal sealed record EmptyJob;
+
 [JsonSerializable(typeof(EmptyJob))]
 internal sealed partial class EmptyJobJson : JsonSerializerContext;

@@ -44,12 +44,14 @@ export function splitError(error = '') {
 }
 
 /** Describes the rule of a schedule: "At 03:30, Monday through Friday (Europe/Vienna)". */
-export function ruleText({ expression, timeZone }) {
+export function ruleText({ expression, timeZone, dialect }) {
   const rule = expression.trim();
   if (rule.startsWith('@every ')) return `Every ${rule.slice(7).trim().replace(/([a-z]+)/g, (unit) => ` ${unit === 'm' ? 'min' : unit} `).trim()}`;
   if (rule.startsWith('@every_')) return `Every ${rule.slice(7)}`;
   try {
-    const words = globalThis.cronstrue.toString(rule, { use24HourTimeFormat: true });
+    const words = globalThis.cronstrue.toString(rule, {
+      use24HourTimeFormat: true, dayOfWeekStartIndexZero: dialect !== 'quartz', logicalAndDayFields: dialect === 'hangfire',
+    });
     const isDaily = /^At [\d:]+((, | and )[\d:]+)*$/.test(words);
     return `${isDaily ? `Every day a${words.slice(1)}` : words}${/^Every (\d+ )?(second|minute)s?$/.test(words) ? '' : ` (${timeZone})`}`;
   } catch {
@@ -85,13 +87,13 @@ export function toBars({ from, now, stepMs, periods }) {
   return { step: size * stepMs, bars };
 }
 
-/** Describes one or all queues in two sentences. */
-export function summarizeJobs(report, range, queues) {
+/** Describes one or all kinds in two sentences. */
+export function summarizeJobs(report, range, kinds) {
   const { succeeded, failed } = sum(report.periods);
   const isComplete = new Date(report.periods[0]?.at) <= new Date(report.from);
   const time = isComplete ? ranges[range] : `the last ${span(report.periods.length * report.stepMs)} (earlier numbers are not known)`;
-  const waiting = queues.reduce((total, queue) => total + (queue.waiting ?? 0), 0);
-  const oldest = Math.min(...report.queues.filter((queue) => queue.oldest).map((queue) => new Date(queue.oldest)));
+  const waiting = kinds.reduce((total, kind) => total + (kind.waiting ?? 0), 0);
+  const oldest = Math.min(...report.kinds.filter((kind) => kind.oldest).map((kind) => new Date(kind.oldest)));
   const age = Number.isFinite(oldest) ? `, the oldest for ${span(new Date(report.now) - oldest)}` : '';
   const backlog = waiting === 0 ? 'No job waits.' : `${count(waiting, 'job waits', 'jobs wait')}${age}.`;
   return `In ${time}, ${count(succeeded, 'job')} succeeded and ${number(failed)} failed. ${backlog}`;

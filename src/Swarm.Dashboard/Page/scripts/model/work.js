@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// The states and actions of queues, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
+// The states and actions of job kinds, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
 
 import { count } from '../format.js';
 
 /** Describes work. The kinds `bad` and `busy` need attention. */
-export function workState({ kind, hosts, waiting, running, failed, retrying, isPaused, schedules, problem, scheduleProblem }) {
+export function workState({ kind, hosts, waiting, running, failed, retrying, isPaused, isQueuePaused, schedules, problem, scheduleProblem }) {
   const noHost = !hosts && kind !== 'lock' && 'no host has this work';
   const problems = [failed && kind !== 'keyed' && kind !== 'leaderOnly' && count(failed, 'failed job'), noHost, problem, scheduleProblem].filter(Boolean);
   if (problems.length > 0) return { kind: failed || problem || (noHost && (waiting || schedules)) ? 'bad' : 'busy', text: problems.join('; ') };
   if (retrying) return { kind: 'busy', text: `${count(retrying, 'job')} in retries` };
   if (isPaused) return { kind: 'idle', text: 'paused' };
+  if (isQueuePaused) return { kind: 'idle', text: 'queue paused' };
   // A key that fails waits for its restart.
   if (waiting && kind === 'keyed') return { kind: 'busy', text: `${count(waiting, 'key')} without an owner` };
   if (waiting && kind === 'leaderOnly') return { kind: 'busy', text: 'waits for its start' };
@@ -28,9 +29,9 @@ export function claimActions({ kind }, { state, notBefore, isStopping }) {
   const isOpen = state === 'waiting' || state === 'running';
   return [
     (state === 'failed' || state === 'cancelled' || notBefore) && ['retry', 'Retry'],
-    kind === 'queue' && isOpen && !isStopping && ['cancel', 'Cancel'],
+    kind === 'job' && isOpen && !isStopping && ['cancel', 'Cancel'],
     kind === 'keyed' && ['cancel', 'Remove'],
-    kind === 'queue' && !isOpen && ['delete', 'Delete'],
+    kind === 'job' && !isOpen && ['delete', 'Delete'],
     state === 'running' && ['revoke', 'Revoke'],
   ].filter(Boolean);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds queues, schedules, jobs, keys, nodes, stacks, services and tasks by a part of their name or id. The key / selects the field.
+// Finds job kinds, schedules, jobs, keys, nodes, stacks, services and tasks by a part of their name or id. The key / selects the field.
 
 import { app } from '../app.js';
 import { details, fromLeader } from '../details.js';
@@ -12,7 +12,9 @@ import { to, withQuery } from '../router.js';
 
 const maxResults = 12;
 const minWords = 2;
-const maxText = 256;
+
+// A job id has a kind of up to 63 characters, a colon, and a key of up to 256.
+const maxText = 320;
 
 // The leader reads all ids for a search. So it gets the text only after a pause in typing.
 const typingDelay = 250;
@@ -85,8 +87,8 @@ function find(words) {
     .sort((a, b) => byName(a.name, b.name));
   const work = hasWork() ? fromLeader('work').data ?? [] : [];
   return [
-    ...matches('work', 'queue', work.filter(({ kind }) => kind === 'queue'), (queue) => queue.name),
-    ...matches('work', 'keys', work.filter(({ kind }) => kind !== 'queue'), (other) => other.name),
+    ...matches('work', 'job kind', work.filter(({ kind }) => kind === 'job'), (jobKind) => jobKind.name),
+    ...matches('work', 'keys', work.filter(({ kind }) => kind !== 'job'), (other) => other.name),
     ...matches('services', 'service', cluster.services, (service) => service.name),
     ...matches('stacks', 'stack', findStacks(cluster), (stack) => stack.name),
     ...matches('nodes', 'node', cluster.nodes, (node) => node.name),

@@ -70,7 +70,7 @@ export const pager = (query, next) => (query.page || next) && h('nav', { class: 
   next && h('a', { class: 'button', key: 'next', href: changeQuery({ page: next }), onclick: () => scrollTo(0, 0) }, 'Next page'));
 
 /** Shows jobs by their causes. A brief table has no actions, and no first time. */
-export function causeTable(causes, { hasQueue, isBrief }) {
+export function causeTable(causes, { hasKind, isBrief }) {
   if (causes.length === 0) return empty('No job has failed, and none waits for a retry.');
   const toJobs = ({ work, cause, isRetrying, count, example }) => count === 1
     ? toJob(work, example.key) : withQuery(to('work', work, isRetrying ? 'retrying' : 'failed'), { cause });
@@ -79,7 +79,7 @@ export function causeTable(causes, { hasQueue, isBrief }) {
     !isRetrying && actionButton('Delete', { kind: 'deleteJobs', id: work, cause }, `Delete: the jobs like ${example.key}`));
   return table('causes', 'Causes', [
     { title: 'Cause', cell: (row) => errorOf(row.example.error ?? 'no error is stored', toJobs(row)) },
-    hasQueue && { title: 'Queue', cell: (row) => workLink(row.work) },
+    hasKind && { title: 'Kind', cell: (row) => workLink(row.work) },
     { title: 'State', cell: (row) => stateOf(row.isRetrying ? { kind: 'busy', text: 'retrying' } : outcomeOf('failed')) },
     { title: 'Jobs', number: true, cell: (row) => number(row.count) },
     !isBrief && { title: 'First', cell: (row) => timeOf(row.first) },
@@ -96,8 +96,8 @@ export const runOf = (run) => run ? h('span', { class: 'run' },
 /** Shows schedules with their rules, their next times and their last runs. */
 export const scheduleTable = (schedules, { isBrief } = {}) => table('schedules', 'Schedules', [
   { title: 'Schedule', cell: ({ id }) => h('a', { href: to('schedules', id) }, foreign(id)) },
-  !isBrief && { title: 'Queue', cell: ({ work }) => workLink(work) },
+  !isBrief && { title: 'Kind', cell: ({ work }) => workLink(work) },
   !isBrief && { title: 'Rule', cell: (row) => h('span', { title: row.expression }, ruleText(row)) },
-  { title: 'Next', cell: (row) => row.isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (isBrief ? future : timeOf)(row.next) },
+  { title: 'Next', cell: (row) => row.isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (row.neverFires && 'Never') || (isBrief ? future : timeOf)(row.next) },
   { title: 'Last run', cell: ({ runs, problem }) => [runOf(runs[0]), problem && !isBrief && h('p', { class: 'error small' }, foreign(problem))] },
 ].filter(Boolean), schedules);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page of an application: what its queues do, what fails, what runs next, its keys and its hosts.
+// The first page of an application: what its jobs do, what fails, what runs next, its keys and its hosts.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -13,9 +13,9 @@ import { causeTable, rangeLinks, rangeOf, scheduleTable, section } from '../part
 import { notices } from '../parts/notices.js';
 import { hostTable } from './hosts.js';
 import { keyTable } from './keys.js';
-import { findQueues, queueTable } from './queues.js';
+import { findKinds, kindTable } from './queues.js';
 
-const maxQueues = 8;
+const maxKinds = 8;
 const maxCauses = 4;
 const maxRows = 6;
 
@@ -30,9 +30,9 @@ export function applicationView(query) {
   const work = fromLeader('work');
   const hosts = fromLeader('hosts');
   const report = features.queues ? fromLeader('report', { range }) : {};
-  const queues = findQueues(work.data ?? [], report.data);
+  const kinds = findKinds(work.data ?? [], report.data);
   const nodes = app.cluster.nodes.size;
-  const words = report.data && work.data && !report.error ? summarizeJobs(report.data, range, queues) : `The cluster has ${count(nodes, 'host')}.`;
+  const words = report.data && work.data && !report.error ? summarizeJobs(report.data, range, kinds) : `The cluster has ${count(nodes, 'host')}.`;
   return {
     title: 'Overview',
     section: '',
@@ -43,11 +43,11 @@ export function applicationView(query) {
         h('section', { class: 'panel', key: 'charts', 'aria-label': 'Charts' }, loaded(report, charts)),
         h('div', { class: 'columns wide', key: 'now' },
           section('What fails', more('failures', allCauses(fromLeader('causes').data)),
-            loaded(fromLeader('causes'), ({ rows }) => causeTable(rows.slice(0, maxCauses), { hasQueue: true, isBrief: true }))),
+            loaded(fromLeader('causes'), ({ rows }) => causeTable(rows.slice(0, maxCauses), { hasKind: true, isBrief: true }))),
           features.schedules && section('What runs next', more('schedules', 'All schedules'), loaded(report, ({ nextSchedules }) =>
             nextSchedules.length === 0 ? empty('No schedule has a next time.') : scheduleTable(nextSchedules.slice(0, maxRows), { isBrief: true })))),
-        section('Queues', more('queues', queues.length > maxQueues ? `All ${count(queues.length, 'queue')}` : 'All queues'),
-          loaded(work, () => queueTable(queues.slice(0, maxQueues)))),
+        section('Job kinds', more('queues', kinds.length > maxKinds ? `All ${count(kinds.length, 'job kind')}` : 'Queues and kinds'),
+          loaded(work, () => kindTable(kinds.slice(0, maxKinds)))),
       ],
       h('div', { class: 'columns wide', key: 'places' },
         features.keys && section('Keys and locks', more('keys', 'All keys'), loaded(work, (all) => keyTable(all, maxRows))),

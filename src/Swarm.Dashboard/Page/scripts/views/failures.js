@@ -5,7 +5,7 @@ import { nameOf } from '../model/jobs.js';
 import { heading, loaded } from '../parts/basics.js';
 import { causeTable, pager } from '../parts/jobs.js';
 
-/** Draws the failed and retrying jobs of one queue or of all queues, by their causes. */
+/** Draws the failed and retrying jobs of one kind or of all kinds, by their causes. */
 export function failuresView(query) {
   const title = query.work ? `Failures of ${nameOf(query.work)}` : 'Failures';
   return {
@@ -14,7 +14,7 @@ export function failuresView(query) {
     content: [
       heading({ title, words: 'Jobs whose errors differ only in values, such as ids and addresses, are one group. Each shows its newest error.' }),
       h('div', { class: 'panel work' }, loaded(fromLeader('causes', { work: query.work, page: query.page }),
-        ({ rows, next }) => [causeTable(rows, { hasQueue: true }), pager(query, next)])),
+        ({ rows, next }) => [causeTable(rows, { hasKind: true }), pager(query, next)])),
     ],
   };
 }

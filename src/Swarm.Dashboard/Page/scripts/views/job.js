@@ -21,7 +21,7 @@ export function jobView([work, key], query) {
   const known = fromLeader('job', { work, key, added: query.added });
   const page = known.error ? null : known.data;
   const actions = page?.isStored && app.access.canChange
-    && claimActions({ kind: 'queue' }, page.job).map(([kind, text]) => actionButton(text, { kind, id: work, key }));
+    && claimActions({ kind: 'job' }, page.job).map(([kind, text]) => actionButton(text, { kind, id: work, key }));
   return {
     title: key,
     section: 'queues',
@@ -46,10 +46,12 @@ function words({ job, isStored, runs }) {
     job.error && errorOf(job.error));
 }
 
-function about(work, { job, group, priority, schedule, after, batch, batchCounts }) {
+function about(work, { job, queue, group, priority, schedule, after, batch, batchCounts }) {
   const hasEnded = job.state !== 'waiting' && job.state !== 'running';
   return facts([
-    ['Queue', workLink(work)],
+    ['Id', h('span', { class: 'mono' }, foreign(`${nameOf(work)}:${job.key}`))],
+    ['Kind', workLink(work)],
+    ['Queue', queue && h('a', { href: '#/queues' }, queue)],
     ['Progress', job.progress !== undefined && [h('span', { class: 'measure' }, meter(job.progress), percent(job.progress)), foreign(job.progressText)]],
     ['Added', timeOf(job.addedMs)],
     ['Not before', timeOf(job.notBefore)],

@@ -34,9 +34,9 @@ export const keysView = () => ({
   ],
 });
 
-/** Shows all work that is no queue, that with problems first. */
+/** Shows all work other than jobs, that with problems first. */
 export function keyTable(all, limit) {
-  const rows = all.filter((work) => work.kind !== 'queue')
+  const rows = all.filter((work) => work.kind !== 'job')
     .sort((a, b) => severityOf(workState(a)) - severityOf(workState(b)) || byName(a.name, b.name));
   return rows.length === 0 ? empty('No application has such work.') : table('keys', 'Keys', [
     { title: 'Name', sort: (work) => work.name, cell: (work) => foreign(workLink(work.id)) },

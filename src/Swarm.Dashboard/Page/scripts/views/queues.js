@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The list of queues, and the page of one queue with its charts and its lists of jobs.
+// The list of queues and job kinds, and the page of one kind with its charts and its lists of jobs.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -33,34 +33,54 @@ const lists = {
 
 let selection = { address: '', keys: new Set() };
 
-/** Joins the rows of work with the sums of a report. Queues with problems come first, and then the busy ones. */
-export function findQueues(all, report) {
-  const sums = new Map(report?.queues.map((queue) => [queue.id, queue]));
-  const activity = (queue) => (queue.waiting ?? 0) + (queue.total?.attempts ?? 0);
-  const severity = (queue) => Math.min(2, severityOf(workState(queue)));
-  return all.filter((work) => work.kind === 'queue').map((work) => ({ ...work, ...sums.get(work.id), report }))
+/** Joins the rows of work with the sums of a report. Kinds with problems come first, and then the busy ones. */
+export function findKinds(all, report) {
+  const sums = new Map(report?.kinds.map((kind) => [kind.id, kind]));
+  const activity = (kind) => (kind.waiting ?? 0) + (kind.total?.attempts ?? 0);
+  const severity = (kind) => Math.min(2, severityOf(workState(kind)));
+  return all.filter((work) => work.kind === 'job').map((work) => ({ ...work, ...sums.get(work.id), report }))
     .sort((a, b) => severity(a) - severity(b) || activity(b) - activity(a) || byName(a.name, b.name));
 }
 
-/** Shows the result of `findQueues`. */
-export function queueTable(queues) {
+/** Shows the result of `findKinds`. */
+export function kindTable(kinds) {
   const age = ({ oldest, report }) => oldest ? new Date(report.now) - new Date(oldest) : 0;
   const meanDuration = ({ total }) => total?.attempts ? (total.durationMs ?? 0) / total.attempts : -1;
   const succeeded = ({ id, total, report }) => total && h('a', { href: to('work', id, 'succeeded'), 'aria-label': `Succeeded: ${number(total.succeeded ?? 0)}` },
     new Date(total.at) > new Date(report.from) && 'at least ', number(total.succeeded ?? 0));
   const open = (title, name) => amount(title, name, ({ id }) => to('work', id, name));
-  return table('queues', 'Queues', [
-    { title: 'Queue', sort: (queue) => queue.name, cell: (queue) => workLink(queue.id) },
-    { title: 'State', sort: (queue) => severityOf(workState(queue)), cell: (queue) => stateOf(workState(queue)) },
+  return table('kinds', 'Job kinds', [
+    { title: 'Kind', sort: (kind) => kind.name, cell: (kind) => workLink(kind.id) },
+    { title: 'Queue', sort: (kind) => kind.queue ?? '', cell: (kind) => kind.queue },
+    { title: 'State', sort: (kind) => severityOf(workState(kind)), cell: (kind) => stateOf(workState(kind)) },
     open('Waiting', 'waiting'),
-    { title: 'Oldest', number: true, descending: true, sort: age, cell: (queue) => queue.oldest && span(age(queue)) },
+    { title: 'Oldest', number: true, descending: true, sort: age, cell: (kind) => kind.oldest && span(age(kind)) },
     open('Running', 'running'), open('Retrying', 'retrying'), open('Failed', 'failed'),
-    { title: 'Succeeded', number: true, descending: true, sort: (queue) => queue.total?.succeeded ?? 0, cell: succeeded },
-    { title: 'Duration', number: true, descending: true, sort: meanDuration, cell: (queue) => meanDuration(queue) >= 0 && duration(meanDuration(queue)) },
-  ], queues);
+    { title: 'Succeeded', number: true, descending: true, sort: (kind) => kind.total?.succeeded ?? 0, cell: succeeded },
+    { title: 'Duration', number: true, descending: true, sort: meanDuration, cell: (kind) => meanDuration(kind) >= 0 && duration(meanDuration(kind)) },
+  ], kinds);
 }
 
-/** Draws all queues. */
+function queueTable(all) {
+  const names = [...new Set(all.map((work) => work.queue).filter(Boolean))].sort(byName);
+  if (names.length === 0) return empty('No host has registered a queue.');
+  const queues = names.map((id) => {
+    const kinds = all.filter((work) => work.queue === id);
+    const total = (name) => kinds.reduce((sum, kind) => sum + (kind[name] ?? 0), 0);
+    return { id, kinds: kinds.length, waiting: total('waiting'), running: total('running'), isPaused: kinds.some((kind) => kind.isQueuePaused) };
+  });
+  const toggle = ({ id, isPaused }) => isPaused
+    ? actionButton('Resume', { kind: 'resumeQueue', id }, `Resume the queue ${id}`)
+    : actionButton('Pause', { kind: 'pauseQueue', id }, `Pause the queue ${id}`);
+  return table('queues', 'Queues', [
+    { title: 'Queue', sort: (queue) => queue.id, cell: (queue) => queue.id },
+    { title: 'State', cell: (queue) => stateOf(queue.isPaused ? { kind: 'idle', text: 'paused' } : { kind: 'good', text: 'active' }) },
+    amount('Kinds', 'kinds'), amount('Waiting', 'waiting'), amount('Running', 'running'),
+    app.access.canChange && { title: 'Actions', cell: toggle },
+  ].filter(Boolean), queues);
+}
+
+/** Draws all queues and their job kinds. */
 export function queuesView(query) {
   const range = rangeOf(query);
   const report = fromLeader('report', { range });
@@ -69,28 +89,30 @@ export function queuesView(query) {
     section: 'queues',
     content: [
       heading({ title: 'Queues', words: `The succeeded jobs and the mean duration are of ${ranges[range]}.`, actions: rangeLinks(range) }),
-      h('div', { class: 'panel work' }, loaded(fromLeader('work'), (all) => queueTable(findQueues(all, report.data)))),
+      h('div', { class: 'panel work', key: 'queues' }, loaded(fromLeader('work'), queueTable)),
+      section('Job kinds', null, loaded(fromLeader('work'), (all) => kindTable(findKinds(all, report.data)))),
     ],
   };
 }
 
-/** Draws one queue. */
-export function queueView([id, list = ''], query) {
+/** Draws one kind. */
+export function kindView([id, list = ''], query) {
   const range = rangeOf(query);
   const report = fromLeader('report', { work: id, range });
-  if (report.error?.status === 404) return { ...missing('queue', path), section: 'queues' };
-  const [queue] = findQueues(fromLeader('work').data?.filter((work) => work.id === id) ?? [], report.data);
-  const tab = ([name, { title, isHistory }]) => [name, isHistory || !queue ? title : [title, ' ', badge(number(queue[name] ?? 0))]];
+  if (report.error?.status === 404) return { ...missing('job kind', path), section: 'queues' };
+  const [kind] = findKinds(fromLeader('work').data?.filter((work) => work.id === id) ?? [], report.data);
+  const tab = ([name, { title, isHistory }]) => [name, isHistory || !kind ? title : [title, ' ', badge(number(kind[name] ?? 0))]];
   return {
     title: nameOf(id),
     section: 'queues',
     content: [
       heading({
-        path, title: nameOf(id), actions: queue && app.access.canChange && actions(queue),
-        words: queue && h('span', { class: 'work' }, stateOf(workState(queue)), ' ', badge(count(queue.hosts ?? 0, 'host'))),
+        path, title: nameOf(id), actions: kind && app.access.canChange && actions(kind),
+        words: kind && h('span', { class: 'work' }, stateOf(workState(kind)), ' ', badge(count(kind.hosts ?? 0, 'host')),
+          kind.queue && [' ', badge(`queue ${kind.queue}`)]),
       }),
-      subtabs('Parts of the queue', ['work', id], list, [['', 'Overview'], ...Object.entries(lists).map(tab)]),
-      Object.hasOwn(lists, list) ? jobList(id, list, query) : loaded(report, (data) => overview(id, queue, data, range)),
+      subtabs('Parts of the kind', ['work', id], list, [['', 'Overview'], ...Object.entries(lists).map(tab)]),
+      Object.hasOwn(lists, list) ? jobList(id, list, query) : loaded(report, (data) => overview(id, kind, data, range)),
     ],
   };
 }
@@ -98,20 +120,20 @@ export function queueView([id, list = ''], query) {
 const actions = ({ id, failed, isPaused }) => [
   failed && actionButton('Retry all failed', { kind: 'retryFailed', id }),
   failed && actionButton('Delete all failed', { kind: 'deleteFailed', id }),
-  isPaused ? actionButton('Resume', { kind: 'resumeQueue', id }) : actionButton('Pause', { kind: 'pauseQueue', id }),
+  isPaused ? actionButton('Resume', { kind: 'resumeKind', id }) : actionButton('Pause', { kind: 'pauseKind', id }),
 ];
 
-function overview(id, queue, report, range) {
+function overview(id, kind, report, range) {
   const causes = fromLeader('causes', { work: id }).data;
   const all = causes && (causes.next || causes.rows.length > maxCauses) && h('a', { class: 'small', href: withQuery('#/failures', { work: id }) }, 'All causes');
   return [
     causes?.rows.length > 0 && section('What fails', all, causeTable(causes.rows.slice(0, maxCauses), {})),
-    queue && report.partitions.length > 0 && section('Backlog by partition', null, table('partitions', 'Partitions', [
+    kind && report.partitions.length > 0 && section('Backlog by partition', null, table('partitions', 'Partitions', [
       { title: 'Partition', cell: (row) => h('a', { href: withQuery(to('work', id, 'waiting'), { partition: row.id }) }, foreign(row.id)) },
-      { title: 'Share', cell: (row) => share(row.waiting / Math.max(row.waiting, queue.waiting ?? 0)) },
+      { title: 'Share', cell: (row) => share(row.waiting / Math.max(row.waiting, kind.waiting ?? 0)) },
       { title: 'Waiting', number: true, cell: (row) => number(row.waiting) },
     ], report.partitions)),
-    section('Over time', rangeLinks(range), queue && h('p', null, summarizeJobs(report, range, [queue])), charts(report, { hasTimes: true })),
+    section('Over time', rangeLinks(range), kind && h('p', null, summarizeJobs(report, range, [kind])), charts(report, { hasTimes: true })),
     report.nextSchedules.length > 0 && section('What runs next', null, scheduleTable(report.nextSchedules)),
   ];
 }

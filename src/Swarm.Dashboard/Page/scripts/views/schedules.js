@@ -44,13 +44,13 @@ export function scheduleView([id]) {
   };
 }
 
-const parts = ({ work, expression, next, isPaused, isDeclared, open, problem, runs, skipped }) => [
+const parts = ({ work, expression, next, neverFires, isPaused, isDeclared, open, problem, runs, skipped }) => [
   problem && h('p', { class: 'panel error', key: 'problem' }, foreign(problem)),
   section('Schedule', null, facts([
-    ['Next time', isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : next && [timeOf(next), h('span', { class: 'muted' }, ', ', future(next))]],
+    ['Next time', isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (neverFires && 'Never') || next && [timeOf(next), h('span', { class: 'muted' }, ', ', future(next))]],
     ['Not ended', open && ['the job of ', timeOf(open), ' ', h('a', { href: to('work', work, 'running') }, 'runs'), ' or ', h('a', { href: to('work', work, 'waiting') }, 'waits')]],
     ['Rule', h('span', { class: 'mono' }, expression)],
-    ['Queue', workLink(work)],
+    ['Kind', workLink(work)],
     ['Set by', isDeclared ? 'the code of the hosts' : 'the application, at run time'],
   ])),
   section('Last runs', null, runs.length === 0 ? empty('No run is known.') : table('runs', 'Last runs', [

@@ -13,7 +13,7 @@ public enum JobWaitReason
     /// <summary>An attempt has failed, and the next one is not due.</summary>
     RetryDelay,
 
-    /// <summary>The queue is paused.</summary>
+    /// <summary>Its kind or its queue is paused.</summary>
     Paused,
 
     /// <summary>An earlier job of its <see cref="EnqueueOptions.Group"/> has not ended.</summary>
@@ -25,10 +25,10 @@ public enum JobWaitReason
     /// <summary>Each host with the handler is starting, stopping, paused or drained.</summary>
     NoReadyHost,
 
-    /// <summary>The hosts run as many jobs as their <see cref="JobQueueOptions.Concurrency"/> permits.</summary>
+    /// <summary>The hosts run as many jobs as their <c>JobQueueOptions.Concurrency</c> permits.</summary>
     NoCapacity,
 
-    /// <summary>The results of ended jobs have filled the queue. They stay for <see cref="JobQueueOptions.Retention"/>.</summary>
+    /// <summary>The results of ended jobs have filled the queue. They stay for <c>JobOptions.Retention</c>.</summary>
     NoSpace,
 
     /// <summary>It may have ended the process of its last host, and the cluster cannot lose a further manager now.</summary>
@@ -40,7 +40,7 @@ public enum JobWaitReason
     /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
     LostHosts,
 
-    /// <summary>Its queue or its partition has reached one of its <see cref="JobQueueOptions.Limits"/>.</summary>
+    /// <summary>Its queue or its partition has reached one of its <c>JobQueueOptions.Limits</c>.</summary>
     Limit,
 
     /// <summary>The job of <see cref="EnqueueOptions.After"/> has not succeeded.</summary>

@@ -7,6 +7,6 @@ public enum JobWaitUntil
     /// <summary>Until the job has ended. With failures, this lasts as long as the retries: by default about a day.</summary>
     End,
 
-    /// <summary>Until the job has ended, or an attempt has failed. The caller then gets a <see cref="JobFailedException"/>, and the job its retries.</summary>
+    /// <summary>Until the job has ended, or an attempt has failed. The caller then gets a <c>JobFailedException</c>, and the job its retries.</summary>
     FirstFailure,
 }

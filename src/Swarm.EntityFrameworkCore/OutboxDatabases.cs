@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Data.Common;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Swarm.EntityFrameworkCore;
+
+/// <summary>The databases that the relay reads for one context type. Thread-safe.</summary>
+internal sealed class OutboxDatabases(
+    Type contextType,
+    JobOutboxOptions options,
+    Func<IServiceProvider, DbContext> createWithFactory,
+    ExecutionContext? startup,
+    IServiceScopeFactory scopes,
+    TimeProvider time
+)
+{
+    // A tenant that is no longer listed must stop accepting jobs.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(10);
+
+    // Connection string keywords that contain one of these words do not select a database.
+    private static readonly string[] IgnoredSettings = ["password", "pwd", "timeout", "pool", "application"];
+
+    private readonly ConcurrentDictionary<string, (string Tenant, long CheckedAt)> _tenantsByTable = new(StringComparer.Ordinal);
+
+    public Type Context => contextType;
+
+    public JobOutboxOptions Options => options;
+
+    /// <summary>Lists the tenants. An application without tenants has a single one with an empty name.</summary>
+    public async Task<SortedSet<string>> ListTenantsAsync(CancellationToken stop)
+    {
+        await using AsyncServiceScope scope = scopes.CreateAsyncScope();
+        IEnumerable<string> tenants = options.ListTenants is { } list ? await list(scope.ServiceProvider, stop) : [""];
+        return new SortedSet<string>(tenants, StringComparer.Ordinal);
+    }
+
+    public async Task<T> UseAsync<T>(string tenant, Func<DbContext, Task<T>> use)
+    {
+        await using AsyncServiceScope scope = scopes.CreateAsyncScope();
+        options.SelectTenant?.Invoke(scope.ServiceProvider, tenant);
+        if (scope.ServiceProvider.GetService(contextType) is DbContext scoped)
+        {
+            return await use(scoped);
+        }
+
+        await using DbContext created = createWithFactory(scope.ServiceProvider);
+        return await use(created);
+    }
+
+    /// <exception cref="InvalidOperationException">The relay does not read the table that this context writes to.</exception>
+    public async Task RequireRelayAsync(DbContext context, CancellationToken stop)
+    {
+        string table = await IdentifyTableAsync(context, stop);
+        if (_tenantsByTable.TryGetValue(table, out var known) && time.GetElapsedTime(known.CheckedAt) < RecheckInterval)
+        {
+            return;
+        }
+
+        if (startup is null)
+        {
+            await FindTenantAsync(table, known.Tenant, stop);
+            return;
+        }
+
+        // The relay cannot see the caller's ambient state, such as a tenant in its HttpContext, so this check must not see it either.
+        Task search = Task.CompletedTask;
+        ExecutionContext.Run(startup, _ => search = FindTenantAsync(table, known.Tenant, stop), state: null);
+        await search;
+    }
+
+    // DbConnection.DataSource cannot be used here, because providers change it when the connection opens.
+    private static async Task<string> IdentifyTableAsync(DbContext context, CancellationToken stop)
+    {
+        DbConnection connection = context.Database.GetDbConnection();
+        string? connectionString = context.Database.GetConnectionString();
+        if (string.IsNullOrEmpty(connectionString))
+        {
+            // An interceptor can supply the connection string lazily.
+            await context.Database.OpenConnectionAsync(stop);
+            connectionString = connection.ConnectionString;
+            await context.Database.CloseConnectionAsync();
+        }
+
+        // The provider's builder resolves synonyms, and the plain one lists only the keywords that are set.
+        DbConnectionStringBuilder normalized = DbProviderFactories.GetFactory(connection)?.CreateConnectionStringBuilder() ?? new();
+        normalized.ConnectionString = connectionString;
+        var settings = new DbConnectionStringBuilder { ConnectionString = normalized.ConnectionString };
+        IEnumerable<string> location = settings
+            .Keys.Cast<string>()
+            .Where(static key => !Array.Exists(IgnoredSettings, word => key.Contains(word, StringComparison.OrdinalIgnoreCase)))
+            .Select(key => $"{key}={settings[key]}")
+            .Order(StringComparer.Ordinal);
+        IEntityType? row = context.Model.FindEntityType(typeof(JobOutboxRow));
+        return $"{string.Join(';', location)};{row?.GetSchema()}.{row?.GetTableName()}";
+    }
+
+    private async Task FindTenantAsync(string table, string? likeliest, CancellationToken stop)
+    {
+        Exception? failure = null;
+        foreach (string tenant in (await ListTenantsAsync(stop)).OrderBy(name => name != likeliest))
+        {
+            try
+            {
+                string relayed = await UseAsync(tenant, context => IdentifyTableAsync(context, stop));
+                _tenantsByTable[relayed] = (tenant, time.GetTimestamp());
+                if (relayed == table)
+                {
+                    return;
+                }
+            }
+            catch (Exception e) when (!stop.IsCancellationRequested)
+            {
+                failure ??= e;
+            }
+        }
+
+        _tenantsByTable.TryRemove(table, out _);
+        string fix = options.ListTenants is null
+            ? "The relay resolves the context outside a request. For a database per tenant, call UseTenants in the AddJobOutbox options"
+            : "Make sure that UseTenants lists this tenant, and selects the same connection string and schema";
+        throw new InvalidOperationException(
+            $"No outbox relay reads the database of this {contextType.Name}, so the job would never run. {fix}.",
+            failure
+        );
+    }
+}

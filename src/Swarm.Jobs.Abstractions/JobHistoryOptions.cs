@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Jobs;
+
+/// <summary>Filters for <see cref="IJobManager.ListHistoryAsync"/>. Immutable.</summary>
+public sealed record JobHistoryOptions
+{
+    /// <summary>Gets the job kind, ignoring case.</summary>
+    public required string Kind { get; init; }
+
+    /// <summary>Gets the final state: Succeeded (the default), Failed or Canceled. Failed jobs are listed until deleted.</summary>
+    public JobState State { get; init; } = JobState.Succeeded;
+
+    /// <summary>Gets the partition. Default: null, for all partitions.</summary>
+    public string? Partition { get; init; }
+
+    /// <summary>Gets the earliest completion time. Default: null, for the entire history.</summary>
+    public DateTimeOffset? Since { get; init; }
+}

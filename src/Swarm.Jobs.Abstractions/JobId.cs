@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+
+namespace Swarm.Jobs;
+
+/// <summary>Creates and parses job ids. An id has the form <c>kind:key</c>, and is unique in the cluster. Thread-safe.</summary>
+public static class JobId
+{
+    private const int MaxKindLength = 63;
+    private const int MaxKeyLength = 256;
+
+    /// <summary>Gets the id of the job with a given <see cref="EnqueueOptions.UniqueKey"/>.</summary>
+    /// <param name="kind">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
+    /// <param name="uniqueKey">The case-sensitive key: 1 to 256 characters, without control characters. It can contain colons.</param>
+    /// <exception cref="ArgumentException">The kind or the key is invalid.</exception>
+    public static string Create(string kind, string uniqueKey)
+    {
+        ArgumentNullException.ThrowIfNull(kind);
+        ArgumentNullException.ThrowIfNull(uniqueKey);
+        if (!IsKind(kind))
+        {
+            throw new ArgumentException($"Use a kind of 1 to {MaxKindLength} letters, digits, dots, hyphens and underscores.", nameof(kind));
+        }
+
+        return IsKey(uniqueKey)
+            ? $"{kind.ToLowerInvariant()}:{uniqueKey}"
+            : throw new ArgumentException($"Use a key of 1 to {MaxKeyLength} characters, without control characters.", nameof(uniqueKey));
+    }
+
+    /// <summary>Splits an id into its lowercase kind and its key.</summary>
+    /// <returns>False if <paramref name="id"/> is not a valid job id.</returns>
+    public static bool TryParse([NotNullWhen(true)] string? id, [NotNullWhen(true)] out string? kind, [NotNullWhen(true)] out string? key)
+    {
+        kind = null;
+        key = null;
+        if (id is null || id.Split(':', 2) is not [var name, var rest] || !IsKind(name) || !IsKey(rest))
+        {
+            return false;
+        }
+
+        kind = name.ToLowerInvariant();
+        key = rest;
+        return true;
+    }
+
+    private static bool IsKind(string text)
+    {
+        foreach (char c in text)
+        {
+            if (!char.IsLetterOrDigit(c) && c is not ('-' or '_' or '.'))
+            {
+                return false;
+            }
+        }
+
+        return text.Length is > 0 and <= MaxKindLength;
+    }
+
+    private static bool IsKey(string text)
+    {
+        ReadOnlySpan<char> rest = text;
+        while (Rune.DecodeFromUtf16(rest, out Rune rune, out int length) == OperationStatus.Done && !Rune.IsControl(rune))
+        {
+            rest = rest[length..];
+        }
+
+        return rest.IsEmpty && text.Length is > 0 and <= MaxKeyLength;
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Jobs;
+
+/// <summary>Options for a schedule. Immutable.</summary>
+public sealed record JobScheduleOptions
+{
+    /// <summary>Gets the IANA or Windows time zone of the cron expression, such as <c>Europe/Vienna</c>.</summary>
+    /// <value>Default: <c>UTC</c>.</value>
+    public string TimeZone { get; init; } = "UTC";
+
+    /// <summary>Gets what happens to occurrences that are missed during an outage.</summary>
+    /// <value>Default: <see cref="MisfirePolicy.RunOnce"/>.</value>
+    public MisfirePolicy Misfire { get; init; }
+
+    /// <summary>Gets how many of the most recent misfires run with <see cref="MisfirePolicy.RunAll"/>.</summary>
+    /// <value>Default: 10. From 1 to 1,000.</value>
+    public int MaxMisfires { get; init; } = 10;
+
+    /// <summary>Gets what happens when an occurrence is due before the previous run has finished.</summary>
+    /// <value>Default: <see cref="OverlapPolicy.Skip"/>.</value>
+    public OverlapPolicy Overlap { get; init; }
+
+    /// <summary>Gets the <see cref="EnqueueOptions.Partition"/> of the schedule's jobs.</summary>
+    /// <value>Default: null.</value>
+    public string? Partition { get; init; }
+
+    /// <summary>Gets the priority of the schedule's jobs.</summary>
+    /// <value>Default: <see cref="JobPriority.Normal"/>.</value>
+    public JobPriority Priority { get; init; }
+}

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Rpc;
+
+namespace Swarm.Jobs;
+
+/// <summary>Calls the leader through a <see cref="SwarmClient"/>. Commands that arrive during a write share the next one.</summary>
+internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
+{
+    private const int FirstPollMs = 50;
+    private const int MaxPollMs = 1_000;
+
+    private readonly Queue<(ClaimCommand Command, TaskCompletionSource<ClaimResult> Response)> _waiting = new();
+    private bool _isSending;
+
+    private Claims.ClaimsClient ClaimsApi => new(client.Invoker);
+
+    public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        cancellationToken.ThrowIfCancellationRequested();
+        var response = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => response.TrySetCanceled(cancellationToken));
+        bool isFirst;
+        lock (_waiting)
+        {
+            _waiting.Enqueue((command, response));
+            isFirst = !_isSending;
+            _isSending = true;
+        }
+
+        if (isFirst)
+        {
+            _ = SendAllAsync();
+        }
+
+        ClaimResult result = await response.Task;
+        return result.Code == 0
+            ? result
+            : throw new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), ForeignText.Clean(result.Error))
+            {
+                Reason = result.Reason.Length == 0 ? null : result.Reason,
+            };
+    }
+
+    public override Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> read, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(read);
+        return JobCalls.CallAsync(read(client.Invoker, new CallOptions(cancellationToken: cancellationToken)), cancellationToken);
+    }
+
+    public override Task<IReadOnlyList<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return client.RetryAsync(token => ReceiveClaimsAsync(request, token), cancellationToken);
+    }
+
+    // A client has no lease, so the leader has no stream on which to notify it. Unlike Get, Watch is denied to enqueue-only clients,
+    // which would otherwise receive an empty result.
+    public override async Task<Claim?> WatchAsync(string work, string key, Func<Claim, bool> isEnough, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(isEnough);
+        var command = new ClaimCommand { Work = work, Key = key, Watch = new() };
+        for (int delayMs = FirstPollMs; ; delayMs = Math.Min(2 * delayMs, MaxPollMs))
+        {
+            Claim? job = (await SendAsync(command, cancellationToken)).Claim;
+            if (job is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(job))
+            {
+                return job;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(delayMs), client.Time, cancellationToken);
+        }
+    }
+
+    private async Task<IReadOnlyList<Claim>> ReceiveClaimsAsync(ListClaimsRequest request, CancellationToken cancellationToken)
+    {
+        var claims = new List<Claim>();
+        using AsyncServerStreamingCall<ListClaimsResponse> call = ClaimsApi.List(request, cancellationToken: cancellationToken);
+        while (await JobCalls.AwaitAsync(call.ResponseStream.MoveNext(cancellationToken), cancellationToken))
+        {
+            claims.AddRange(call.ResponseStream.Current.Claims);
+        }
+
+        return claims;
+    }
+
+    private async Task SendAllAsync()
+    {
+        while (PeekBatch() is { } batch)
+        {
+            try
+            {
+                // The client repeats an interrupted call, and the leader executes it once.
+                using AsyncUnaryCall<ClaimResults> call = ClaimsApi.WriteAsync(batch, SwarmClient.AllowRetries(default));
+                ClaimResults response = await JobCalls.AwaitAsync(call.ResponseAsync, CancellationToken.None);
+                lock (_waiting)
+                {
+                    foreach (ClaimResult result in response.Results)
+                    {
+                        _waiting.Dequeue().Response.TrySetResult(result);
+                    }
+                }
+            }
+            catch (Exception e)
+            {
+                // The later commands would wait for the same outage, and must not overtake these.
+                lock (_waiting)
+                {
+                    while (_waiting.TryDequeue(out (ClaimCommand, TaskCompletionSource<ClaimResult> Response) failed))
+                    {
+                        failed.Response.TrySetException(e);
+                    }
+                }
+            }
+        }
+    }
+
+    private ClaimCommands? PeekBatch()
+    {
+        lock (_waiting)
+        {
+            var batch = new ClaimCommands();
+            int bytes = 0;
+            foreach ((ClaimCommand command, _) in _waiting.Take(ClaimLimits.MaxBatch).TakeWhile(_ => bytes < ClaimLimits.MaxBatchBytes))
+            {
+                batch.Commands.Add(command);
+                bytes += command.CalculateSize();
+            }
+
+            _isSending = batch.Commands.Count > 0;
+            return _isSending ? batch : null;
+        }
+    }
+}

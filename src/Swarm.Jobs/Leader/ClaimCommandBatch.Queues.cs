@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Jobs;
+
+// The commands that span job kinds: pausing a queue, and everything that follows a rename.
+internal sealed partial class ClaimCommandBatch
+{
+    private ClaimResult SetQueuePaused(ClaimCommand command)
+    {
+        ClaimErrors.Require(
+            command is { ActionCase: Action.Pause or Action.Resume, Work: "" },
+            "a command for a queue must pause or resume it, and cannot also name a job kind"
+        );
+        ClaimErrors.Require(ClaimIds.IsValidName(WorkKind.Job, command.Queue), "the queue name is not valid");
+        string queue = command.Queue.ToLowerInvariant();
+        bool isPaused = command.ActionCase == Action.Pause;
+        bool wasPaused = ClaimRecords.IsQueuePaused(claims.Store, queue);
+        List<WorkStatus> kinds = [.. ClaimRecords.GetAllWork(claims.Store).Where(work => !work.IsRemoved && work.Queue == queue)];
+        if (kinds.Count == 0 && !wasPaused)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"no job kind uses the queue '{queue}'. Check its name, and start a host that handles its jobs"
+            )
+            {
+                Reason = ClaimReasons.WorkNotFound,
+            };
+        }
+
+        if (isPaused && !wasPaused)
+        {
+            if (claims.Store.ResourcesByKind(ClaimRecords.QueuePauseKind).Skip(ClaimLimits.MaxWork - 1).Any())
+            {
+                throw new SwarmException(SwarmErrorCode.ResourceExhausted, "too many queues are paused. Resume the unused ones");
+            }
+
+            ClaimRecords.Write(claims.Store, new QueuePause { Queue = queue });
+        }
+        else if (wasPaused && !isPaused)
+        {
+            claims.RemoveRecord(ClaimRecords.GetQueuePauseId(queue));
+        }
+
+        foreach (WorkStatus kind in kinds)
+        {
+            GetWork(kind.Work).IsQueuePaused = isPaused;
+        }
+
+        return Success;
+    }
+
+    private void SetKindPaused(WorkStatus kind, bool isPaused)
+    {
+        kind.IsPaused = isPaused;
+        foreach (string former in kind.FormerWork)
+        {
+            FindWork(former)?.IsPaused = isPaused;
+        }
+    }
+
+    // A unique key holds across all names of a kind. Old hosts still enqueue under the former name during a rollout.
+    private ClaimResult AddJobUnderAnyName(ClaimCommand command, Claim? stored)
+    {
+        if (stored is not null || FindUnderOtherName(command) is not { } existing)
+        {
+            return AddJob(command, stored);
+        }
+
+        if (existing is { State: State.Waiting or State.Running } or { Job: { HasFollowers: true } or { WaitsForBatch: true } })
+        {
+            return AddJob(command.WithWork(existing.Work), existing).WithWork(existing.Work);
+        }
+
+        // A replacement for a completed job gets the caller's name, so that the former name drains even if the key is reused forever.
+        ClaimResult result = AddJob(command, existing);
+        if (claims.Find(ClaimIds.Of(command)) is null)
+        {
+            return result.WithWork(existing.Work);
+        }
+
+        claims.Remove(existing);
+        return result;
+    }
+
+    private Claim? FindUnderOtherName(ClaimCommand command)
+    {
+        WorkStatus? kind = FindWork(command.Work);
+        kind = kind is { RenamedTo.Length: > 0 } ? FindWork(kind.RenamedTo) : kind;
+        if (kind is not { FormerWork.Count: > 0 })
+        {
+            return null;
+        }
+
+        foreach (string name in kind.FormerWork.Prepend(kind.Work))
+        {
+            if (claims.Find(ClaimIds.Of(name, command.Key)) is { } job && FindWork(name) is not null)
+            {
+                return job;
+            }
+        }
+
+        return null;
+    }
+}

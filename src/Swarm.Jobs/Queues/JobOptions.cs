@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
+
+namespace Swarm.Jobs;
+
+/// <summary>Options for a job kind. Each host reads its own at startup. Not thread-safe.</summary>
+/// <remarks>These are named options, keyed by the case-insensitive kind. The unnamed instance supplies defaults for all kinds.</remarks>
+public sealed class JobOptions
+{
+    /// <summary>Gets or sets the queue whose concurrency and limits this kind shares. Changing it also moves waiting jobs.</summary>
+    /// <value>Default: <see cref="JobQueueOptions.DefaultName"/>. Declare any other queue with <c>AddJobQueue</c>. Case is ignored.</value>
+    public string Queue { get; set; } = JobQueueOptions.DefaultName;
+
+    /// <summary>Gets or sets this kind's previous names. Jobs stored under them still reach its handler and failure handler.</summary>
+    /// <value>Default: empty. Startup fails if a name is invalid or already in use.</value>
+    /// <remarks>Those jobs keep their ids. A group is not ordered across names.</remarks>
+    public IReadOnlyList<string> FormerNames { get; set; } = [];
+
+    /// <summary>Gets how often and when a job runs again after a failed attempt.</summary>
+    public JobRetryOptions Retry { get; private set; } = new();
+
+    /// <summary>Gets or sets whether each handler starts on a thread of its own. Set it for synchronous handlers, so that they do not starve the thread pool.</summary>
+    /// <value>Default: false. After its first real <c>await</c>, a handler continues on the thread pool.</value>
+    public bool UseDedicatedThreads { get; set; }
+
+    /// <summary>Gets or sets the time after which the token of an attempt is canceled. A pause of the process does not count.</summary>
+    /// <value>Default: null, which means no timeout. From 1 ms to 30 days.</value>
+    public TimeSpan? Timeout { get; set; }
+
+    /// <summary>Gets or sets the time that running jobs get when the host stops. Then their tokens are canceled.</summary>
+    /// <value>
+    /// Default: 5 s. From 0 to 30 days. It ends at the latest 10 s before the <c>ShutdownTimeout</c> of the host, or after half of a timeout
+    /// below 20 s.
+    /// </value>
+    public TimeSpan ShutdownGrace { get; set; } = ClaimWork.DefaultShutdownGrace;
+
+    /// <summary>Gets or sets how long a job with a unique key is retained after it succeeds or is canceled.</summary>
+    /// <value>Default: 1 hour. From 1 s to 366 days.</value>
+    public TimeSpan Retention { get; set; } = TimeSpan.FromHours(1);
+
+    /// <summary>Gets or sets how long a failed job stays. The value of the newest host applies to all failed jobs of this kind.</summary>
+    /// <value>Default: null, which means until you retry or delete it. From 1 s to 366 days.</value>
+    public TimeSpan? FailedRetention { get; set; }
+
+    /// <summary>Gets or sets whether the history keeps the arguments, the headers and the result of a job that has succeeded, up to 2 KiB.</summary>
+    /// <value>Default: true. They then stay for up to 31 days. Set it to false for personal data that must not stay.</value>
+    public bool KeepsArgumentsInHistory { get; set; } = true;
+
+    /// <summary>Gets or sets the number of waiting, running and failed jobs at which this kind accepts no more.</summary>
+    /// <value>Default: 1,000,000. From 1 to 5,000,000. The memory of the managers can set a lower limit.</value>
+    public int MaxJobs { get; set; } = ClaimLimits.DefaultMaxClaims;
+
+    /// <summary>Reads these options from a configuration.</summary>
+    /// <param name="section">
+    /// A section whose keys are option paths, such as <c>Retry:MaxRetries</c>. A time has the form <c>90s</c> or <c>00:01:30</c>.
+    /// The section can be missing.
+    /// </param>
+    /// <exception cref="Core.SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
+    public void Bind(IConfiguration section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        JobConfiguration.Bind(section, this);
+    }
+
+    internal JobOptions Copy()
+    {
+        var copy = (JobOptions)MemberwiseClone();
+        copy.Retry = Retry.Copy();
+        copy.FormerNames = [.. FormerNames ?? []];
+        return copy;
+    }
+
+    internal void Validate(string kind)
+    {
+        foreach (string name in FormerNames)
+        {
+            if (!ClaimIds.IsValidName(WorkKind.Job, name ?? ""))
+            {
+                string problem = $"JobOptions.FormerNames of '{kind}' contains '{name}'. Use {ClaimIds.DescribeValidNames(WorkKind.Job)}.";
+                throw new OptionsValidationException(kind, typeof(JobOptions), [problem]);
+            }
+        }
+
+        foreach (TimeSpan delay in Retry.Delays)
+        {
+            ClaimArguments.CheckOption(this, kind, delay, TimeSpan.Zero, ClaimLimits.MaxDelay, "Retry.Delays");
+        }
+
+        ClaimArguments.CheckOption(this, kind, Retry.MaxRetries, 0, int.MaxValue);
+        ClaimArguments.CheckOption(this, kind, Retry.Delay, TimeSpan.Zero, ClaimLimits.MaxDelay);
+        ClaimArguments.CheckOption(this, kind, Retry.MaxDelay, Retry.Delay, ClaimLimits.MaxDelay);
+        ClaimArguments.CheckOption(this, kind, ShutdownGrace, TimeSpan.Zero, ClaimArguments.MaxTimeout);
+        ClaimArguments.CheckOption(this, kind, Retention, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay);
+        ClaimArguments.CheckOption(this, kind, MaxJobs, 1, ClaimLimits.MaxClaims);
+        if (FailedRetention is { } failed)
+        {
+            ClaimArguments.CheckOption(this, kind, failed, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay, nameof(FailedRetention));
+        }
+
+        if (Timeout is { } timeout)
+        {
+            ClaimArguments.CheckOption(this, kind, timeout, TimeSpan.FromMilliseconds(1), ClaimArguments.MaxTimeout, nameof(Timeout));
+        }
+    }
+}

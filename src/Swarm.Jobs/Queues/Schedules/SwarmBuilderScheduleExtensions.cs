@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Core;
+using Swarm.Jobs;
+using Swarm.Runtime;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Declares recurring jobs. Use <see cref="IJobSchedules"/> to trigger or pause them, or to add others at run time.</summary>
+public static class SwarmBuilderScheduleExtensions
+{
+    /// <summary>Selects how this application's job schedules interpret cron expressions. Call it before or after adding them.</summary>
+    /// <remarks>
+    /// Without a dialect, an expression on which the dialects disagree is rejected, at startup or when it is set. Stored schedules keep
+    /// their dialect until they are set or declared again.
+    /// </remarks>
+    /// <exception cref="ArgumentOutOfRangeException">The dialect is undefined.</exception>
+    /// <exception cref="InvalidOperationException">A different dialect is already selected.</exception>
+    public static ISwarmBuilder UseCronDialect(this ISwarmBuilder builder, CronDialect dialect)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (!Enum.IsDefined(dialect))
+        {
+            throw new ArgumentOutOfRangeException(nameof(dialect));
+        }
+
+        if (GetRegistered<ScheduleParser>(builder).FirstOrDefault() is { } earlier && earlier.Dialect != dialect)
+        {
+            throw new InvalidOperationException($"The cron dialect is already {earlier.Dialect}. Remove one of the UseCronDialect calls.");
+        }
+
+        builder.Services.TryAddSingleton(new ScheduleParser(dialect));
+        return builder;
+    }
+
+    /// <summary>Runs a handler without arguments on a schedule, as a job kind with the same name.</summary>
+    /// <typeparam name="THandler">The handler, which is resolved from a new scope for each attempt.</typeparam>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="name">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. In lowercase, also the schedule id.</param>
+    /// <param name="cron">A cron expression such as <c>30 3 * * *</c>, or an interval such as <c>@every 90m</c>.</param>
+    /// <param name="options">The time zone and other options, or null for the defaults.</param>
+    /// <param name="configure">Sets the job kind's options, such as its queue and retries.</param>
+    /// <exception cref="ArgumentException">An argument is invalid, or the name is already in use.</exception>
+    [OverloadResolutionPriority(1)] // A target-typed new() for the options would also match the overload that takes a job.
+    public static ISwarmBuilder AddSchedule<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        this ISwarmBuilder builder,
+        string name,
+        string cron,
+        JobScheduleOptions? options = null,
+        Action<JobOptions>? configure = null
+    )
+        where THandler : class, IJobHandler
+    {
+        ScheduleParser.Check(name, cron, options ?? new());
+        return builder.AddSchedule<THandler>(name, _ => cron, options, configure);
+    }
+
+    /// <summary>Runs a handler without arguments on a schedule that comes from configuration or another service.</summary>
+    /// <typeparam name="THandler">The handler, which is resolved from a new scope for each attempt.</typeparam>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="name">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. In lowercase, also the schedule id.</param>
+    /// <param name="cron">Returns the cron expression or interval. Called once at startup, which fails if the result is invalid.</param>
+    /// <param name="options">The time zone and other options, or null for the defaults.</param>
+    /// <param name="configure">Sets the job kind's options, such as its queue and retries.</param>
+    /// <exception cref="ArgumentException">An argument is invalid, or the name is already in use.</exception>
+    [OverloadResolutionPriority(1)] // A target-typed new() for the options would also match the overload that takes a job.
+    public static ISwarmBuilder AddSchedule<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        this ISwarmBuilder builder,
+        string name,
+        Func<IServiceProvider, string?> cron,
+        JobScheduleOptions? options = null,
+        Action<JobOptions>? configure = null
+    )
+        where THandler : class, IJobHandler
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(cron);
+        SwarmBuilderJobExtensions.AddQueue<EmptyJob>(builder, name, EmptyJobJson.Default.EmptyJob, configure, static scope =>
+            new HandlerAdapter(scope.GetRequiredService<THandler>())
+        );
+        builder.Services.TryAddScoped<THandler>();
+        return Declare(builder, new DeclaredSchedules.Entry(name.ToLowerInvariant(), cron, options ?? new(), JobType: null, Job: null));
+    }
+
+    /// <summary>Enqueues a job on a schedule. A job kind can have several schedules.</summary>
+    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="id">The schedule id: 1 to 200 characters, case-sensitive.</param>
+    /// <param name="cron">A cron expression such as <c>30 3 * * *</c>, or an interval such as <c>@every 90m</c>.</param>
+    /// <param name="job">The job, which is serialized at startup. Enqueue middleware does not run for it.</param>
+    /// <param name="options">The time zone and other options, or null for the defaults.</param>
+    /// <exception cref="ArgumentException">An argument is invalid, or the id is already in use.</exception>
+    /// <exception cref="InvalidOperationException"><c>AddJob</c> has not been called for the type.</exception>
+    public static ISwarmBuilder AddSchedule<TJob>(
+        this ISwarmBuilder builder,
+        string id,
+        string cron,
+        TJob job,
+        JobScheduleOptions? options = null
+    )
+    {
+        ScheduleParser.Check(id, cron, options ?? new());
+        return builder.AddSchedule(id, _ => cron, job, options);
+    }
+
+    /// <summary>Enqueues a job on a schedule that comes from configuration or another service.</summary>
+    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="id">The schedule id: 1 to 200 characters, case-sensitive.</param>
+    /// <param name="cron">Returns the cron expression or interval. Called once at startup, which fails if the result is invalid.</param>
+    /// <param name="job">The job, which is serialized at startup. Enqueue middleware does not run for it.</param>
+    /// <param name="options">The time zone and other options, or null for the defaults.</param>
+    /// <exception cref="ArgumentException">An argument is invalid, or the id is already in use.</exception>
+    /// <exception cref="InvalidOperationException"><c>AddJob</c> has not been called for the type.</exception>
+    public static ISwarmBuilder AddSchedule<TJob>(
+        this ISwarmBuilder builder,
+        string id,
+        Func<IServiceProvider, string?> cron,
+        TJob job,
+        JobScheduleOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(cron);
+        ArgumentNullException.ThrowIfNull(job);
+        ScheduleParser.CheckId(id);
+        if (!GetRegistered<SwarmBuilderJobExtensions.AddedQueue<TJob>>(builder).Any(static kind => kind.HasHandler))
+        {
+            throw new InvalidOperationException(
+                $"The schedule '{id}' needs a handler for {typeof(TJob).Name}. Call AddJob first, "
+                    + "or use IJobSchedules.SetAsync if other hosts run the job."
+            );
+        }
+
+        return Declare(builder, new DeclaredSchedules.Entry(id, cron, options ?? new(), typeof(TJob), job));
+    }
+
+    private static ISwarmBuilder Declare(ISwarmBuilder builder, DeclaredSchedules.Entry entry)
+    {
+        if (GetRegistered<DeclaredSchedules.Entry>(builder).Any(other => other.Id.Equals(entry.Id, StringComparison.OrdinalIgnoreCase)))
+        {
+            throw new ArgumentException($"The application already declares the schedule '{entry.Id}'. Use another id.");
+        }
+
+        builder.Services.AddSingleton(entry);
+        builder.Services.TryAddSingleton(static s => new DeclaredSchedules(s));
+        return builder;
+    }
+
+    private static IEnumerable<T> GetRegistered<T>(ISwarmBuilder builder) =>
+        builder.Services.Select(static s => s.ImplementationInstance).OfType<T>();
+
+    private sealed class HandlerAdapter(IJobHandler handler) : IJobHandler<EmptyJob>
+    {
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            handler.HandleAsync(attempt, cancellationToken);
+    }
+}
