@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -28,8 +27,8 @@ internal sealed record BuiltInContext : ManagerContext
     public Func<ulong, CancellationToken, Task<StoreView?>> FindState { get; set; } = static (_, _) => Task.FromResult<StoreView?>(null);
 
     /// <summary>Gets the gRPC services that only the leader executes. The other managers forward their calls.</summary>
-    public List<ServerServiceDefinition> LeaderServices { get; } = [];
+    public ServiceCatalog LeaderServices { get; } = new();
 
     /// <summary>Gets the gRPC services that each manager executes itself.</summary>
-    public List<ServerServiceDefinition> OwnServices { get; } = [];
+    public ServiceCatalog OwnServices { get; } = new();
 }

@@ -8,6 +8,8 @@ internal sealed class FeatureRoles
 {
     private readonly Dictionary<string, AllowedCallers> _roles = new(MethodRoles.All, StringComparer.Ordinal);
 
+    private readonly HashSet<string> _bound = new(StringComparer.Ordinal);
+
     // HTTP routing ignores case.
     private readonly Dictionary<string, ManagerFeature> _services = new(StringComparer.OrdinalIgnoreCase);
 
@@ -57,6 +59,16 @@ internal sealed class FeatureRoles
         }
 
         _services[service] = feature;
+    }
+
+    /// <summary>Records that a method has a handler. Listeners bind on first use, so they would not notice a second one.</summary>
+    /// <exception cref="ArgumentException">The method already has a handler.</exception>
+    public void MarkBound(string method, ManagerFeature feature)
+    {
+        if (!_bound.Add(method))
+        {
+            throw new ArgumentException($"Feature '{feature.Name}' adds {method} twice. Call AddService once for each service.");
+        }
     }
 
     private static bool IsBuiltIn(string prefix) =>

@@ -103,8 +103,9 @@ public sealed class SwarmManager : IAsyncDisposable
         AddFeatures(features);
         _stateCheck = AddStateCheck(features);
         AddLeaderParts(features, bootstrap);
-        LocalServices = BindServices(features);
-        RemoteServices = _group.ToRemoteServices(LocalServices);
+        ServiceCatalog services = CollectServices(features);
+        LocalServices = services;
+        RemoteServices = _group.ToRemoteServices(services);
     }
 
     /// <summary>Gets new instances of the features that every manager has. Their rules and parts run in this order.</summary>
@@ -525,8 +526,8 @@ public sealed class SwarmManager : IAsyncDisposable
     private void AddDispatcher(BuiltInContext manager)
     {
         manager.Parts.Add(() => StartDispatcher(manager.NodeId), _dispatcher.DisposeAsync);
-        manager.LeaderServices.Add(Dispatcher.BindService(_dispatcher));
-        manager.LeaderServices.Add(Ext.Departure.BindService(new NodeShutdownService(_dispatcher)));
+        manager.LeaderServices.Add("docker.swarmkit.v1.Dispatcher", () => Dispatcher.BindService(_dispatcher));
+        manager.LeaderServices.Add("swarm.ext.v1.Departure", () => Ext.Departure.BindService(new NodeShutdownService(_dispatcher)));
         manager.OwnServices.Add(_dispatcher.UseGroup(_group));
     }
 
@@ -540,7 +541,7 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.CreateLogger<SwarmManager>()
         );
         manager.Parts.Add(check.Start, check.DisposeAsync);
-        manager.OwnServices.Add(Ext.StateHashes.BindService(check));
+        manager.OwnServices.Add("swarm.ext.v1.StateHashes", () => Ext.StateHashes.BindService(check));
         return check;
     }
 
@@ -553,16 +554,20 @@ public sealed class SwarmManager : IAsyncDisposable
         Mailbox mailbox = manager.CreateMailbox("networks");
         var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, mailbox, logger);
         manager.Parts.Add(networks);
-        manager.OwnServices.Add(Ext.ClusterAddresses.BindService(new ClusterAddressesService(Writer)));
-        manager.LeaderServices.Add(networks.Bind());
-        manager.LeaderServices.Add(Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox)));
-        manager.LeaderServices.Add(
+        manager.OwnServices.Add("swarm.ext.v1.ClusterAddresses", () =>
+            Ext.ClusterAddresses.BindService(new ClusterAddressesService(Writer))
+        );
+        manager.LeaderServices.Add("swarm.ext.v1.Networks", networks.Bind);
+        manager.LeaderServices.Add("swarm.ext.v1.NodeStream", () =>
+            Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox))
+        );
+        manager.LeaderServices.Add("docker.swarmkit.v1.ResourceAllocator", () =>
             ResourceAllocator.BindService(new ResourceAllocatorService(Writer, manager.Options.MaxNetworkAttachments))
         );
         return networks;
     }
 
-    private ServerServiceDefinition[] BindServices(BuiltInContext manager)
+    private ServiceCatalog CollectServices(BuiltInContext manager)
     {
         string[] capabilities =
         [
@@ -571,8 +576,8 @@ public sealed class SwarmManager : IAsyncDisposable
             NetworksService.Feature,
             RaftTransport.LinkFeature,
         ];
-        manager.OwnServices.Add(Api.Health.BindService(_health));
-        manager.OwnServices.Add(
+        manager.OwnServices.Add("docker.swarmkit.v1.Health", () => Api.Health.BindService(_health));
+        manager.OwnServices.Add("swarm.ext.v1.Peer", () =>
             Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId, Time = manager.Time })
         );
         if (manager.Options.ForceNewCluster is { } forceNewCluster)
@@ -580,11 +585,10 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.OwnServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));
         }
 
-        return
-        [
-            .. _group.ForwardToLeader(new SecuredServices(this, manager.LeaderServices)),
-            .. new SecuredServices(this, manager.OwnServices),
-        ];
+        return ServiceCatalog.Combine(
+            _group.ForwardToLeader(SecuredServices.Create(this, manager.LeaderServices)),
+            SecuredServices.Create(this, manager.OwnServices)
+        );
     }
 
     private void StartDispatcher(string nodeId)

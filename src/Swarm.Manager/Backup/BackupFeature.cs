@@ -26,6 +26,6 @@ internal sealed class BackupFeature : BuiltInFeature
             options,
             manager.CreateLogger<BackupService>()
         );
-        manager.LeaderServices.Add(Api.Ext.Backup.BindService(service));
+        manager.LeaderServices.Add("swarm.ext.v1.Backup", () => Api.Ext.Backup.BindService(service));
     }
 }

@@ -10,6 +10,6 @@ internal sealed class BroadcastFeature : BuiltInFeature
     {
         var relay = new RelayService(manager.CreateMailbox("relay"), manager.Ids);
         manager.Parts.Add(static () => { }, relay.DisposeAsync);
-        manager.OwnServices.Add(BroadcastRelay.BindService(relay));
+        manager.OwnServices.Add("swarm.ext.v1.BroadcastRelay", () => BroadcastRelay.BindService(relay));
     }
 }

@@ -41,8 +41,8 @@ internal sealed class CertificateFeature : BuiltInFeature
             clientLogger,
             external
         );
-        manager.LeaderServices.Add(CA.BindService(new CaService(manager.Writer)));
-        manager.LeaderServices.Add(NodeCA.BindService(nodes));
-        manager.LeaderServices.Add(Api.Ext.Clients.BindService(clients));
+        manager.LeaderServices.Add("docker.swarmkit.v1.CA", () => CA.BindService(new CaService(manager.Writer)));
+        manager.LeaderServices.Add("docker.swarmkit.v1.NodeCA", () => NodeCA.BindService(nodes));
+        manager.LeaderServices.Add("swarm.ext.v1.Clients", () => Api.Ext.Clients.BindService(clients));
     }
 }

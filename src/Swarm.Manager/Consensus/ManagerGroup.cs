@@ -162,19 +162,27 @@ internal sealed class ManagerGroup : IOtherManagers
     public Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay) => _consensus.Proposer.ConfirmLeadershipAsync(term, maxDelay);
 
     /// <summary>Wraps the services that only the leader executes. If this manager is not the leader, calls go to the leader.</summary>
-    public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) =>
-        [
-            .. services.Select(_forwarding.Wrap),
-            _forwarding.Wrap(RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))),
-        ];
+    public ServiceCatalog ForwardToLeader(ServiceCatalog services)
+    {
+        var membership = new ServiceCatalog();
+        membership.Add("docker.swarmkit.v1.RaftMembership", () =>
+            RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))
+        );
+        return ServiceCatalog.Combine(services, membership).Wrap((methods, _) => _forwarding.Wrap(methods));
+    }
 
     /// <summary>Adds the services that only other managers use.</summary>
-    public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
-        [
-            .. localServices,
-            .. _consensus.Bind(),
-            Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address)),
-        ];
+    public ServiceCatalog ToRemoteServices(ServiceCatalog localServices)
+    {
+        var raft = new Lazy<IReadOnlyList<ServerServiceDefinition>>(_consensus.Bind);
+        var remote = new ServiceCatalog();
+        remote.Add("docker.swarmkit.v1.Raft", () => raft.Value[0]);
+        remote.Add("swarm.ext.v1.RaftLink", () => raft.Value[1]);
+        remote.Add("swarm.ext.v1.ManagerLocator", () =>
+            Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address))
+        );
+        return ServiceCatalog.Combine(localServices, remote);
+    }
 
     private ManagerMembership CreateMembership(ManagerContext context, ILogger logger) =>
         new(

@@ -22,8 +22,10 @@ internal sealed class ControlApiFeature : BuiltInFeature
             manager.Options.ExternalAuthority,
             manager.Time
         );
-        manager.LeaderServices.Add(Control.BindService(control).With(new TraceFilter(manager.Time)));
-        manager.LeaderServices.Add(Api.Ext.Revisions.BindService(new RevisionService(manager.Writer, manager.Admission)));
-        manager.LeaderServices.Add(Api.Ext.Drains.BindService(new DrainService(manager.Writer)));
+        manager.LeaderServices.Add("docker.swarmkit.v1.Control", () => Control.BindService(control), new TraceFilter(manager.Time));
+        manager.LeaderServices.Add("swarm.ext.v1.Revisions", () =>
+            Api.Ext.Revisions.BindService(new RevisionService(manager.Writer, manager.Admission))
+        );
+        manager.LeaderServices.Add("swarm.ext.v1.Drains", () => Api.Ext.Drains.BindService(new DrainService(manager.Writer)));
     }
 }

@@ -35,7 +35,9 @@ internal sealed class CustomResourceFeature : BuiltInFeature
 
     public override void AddTo(BuiltInContext manager)
     {
-        manager.LeaderServices.Add(CustomResources.BindService(new CustomResourceService(manager.Writer, _usage)));
+        manager.LeaderServices.Add("swarm.ext.v1.CustomResources", () =>
+            CustomResources.BindService(new CustomResourceService(manager.Writer, _usage))
+        );
         foreach (Action<BuiltInContext> add in manager.Options.Reconcilers.Values)
         {
             add(manager);

@@ -54,7 +54,7 @@ internal sealed class GatewayFeature : BuiltInFeature
     public override void AddTo(BuiltInContext manager)
     {
         var service = new GatewayService(manager.Writer);
-        manager.LeaderServices.Add(Api.Ext.Gateways.BindService(service));
+        manager.LeaderServices.Add("swarm.ext.v1.Gateways", () => Api.Ext.Gateways.BindService(service));
 
         Mailbox mailbox = manager.CreateMailbox("hosts");
         ILogger logger = manager.CreateLogger<HostKeeper>();

@@ -46,6 +46,7 @@ internal sealed class FeatureBinder(ManagerFeature feature, FeatureRoles roles, 
     private ServerServiceDefinition.Builder Reserve(IMethod method)
     {
         roles.Reserve(method.ServiceName, feature);
+        roles.MarkBound(method.FullName, feature);
         if (!roles.All.ContainsKey(method.FullName))
         {
             Undeclared.Add(method.FullName);

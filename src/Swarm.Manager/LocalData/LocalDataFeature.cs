@@ -11,5 +11,7 @@ internal sealed class LocalDataFeature : BuiltInFeature
     public override IReadOnlyList<string> BackupKinds => ResourceKinds;
 
     public override void AddTo(BuiltInContext manager) =>
-        manager.LeaderServices.Add(Api.Ext.DataLocations.BindService(new DataLocationService(manager.Writer)));
+        manager.LeaderServices.Add("swarm.ext.v1.DataLocations", () =>
+            Api.Ext.DataLocations.BindService(new DataLocationService(manager.Writer))
+        );
 }

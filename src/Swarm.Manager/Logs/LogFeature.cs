@@ -16,7 +16,7 @@ internal sealed class LogFeature : BuiltInFeature
             manager.CreateLogger<LogBrokerService>()
         );
         manager.Parts.Add(broker);
-        manager.LeaderServices.Add(LogBroker.BindService(broker));
-        manager.LeaderServices.Add(Logs.BindService(new LogsService(broker)));
+        manager.LeaderServices.Add("docker.swarmkit.v1.LogBroker", () => LogBroker.BindService(broker));
+        manager.LeaderServices.Add("docker.swarmkit.v1.Logs", () => Logs.BindService(new LogsService(broker)));
     }
 }

@@ -11,9 +11,9 @@ internal sealed class NodeRequestFeature : BuiltInFeature
     public override void AddTo(BuiltInContext manager)
     {
         manager.Parts.Add(manager.NodeRequests);
-        manager.LeaderServices.Add(Api.Ext.NodeRequests.BindService(manager.NodeRequests));
-        manager.LeaderServices.Add(Api.Ext.Usage.BindService(new UsageService(manager.NodeRequests)));
-        manager.LeaderServices.Add(Api.Ext.Images.BindService(new ImagesService(manager.NodeRequests)));
+        manager.LeaderServices.Add("swarm.ext.v1.NodeRequests", () => Api.Ext.NodeRequests.BindService(manager.NodeRequests));
+        manager.LeaderServices.Add("swarm.ext.v1.Usage", () => Api.Ext.Usage.BindService(new UsageService(manager.NodeRequests)));
+        manager.LeaderServices.Add("swarm.ext.v1.Images", () => Api.Ext.Images.BindService(new ImagesService(manager.NodeRequests)));
 
         Mailbox mailbox = manager.CreateMailbox("task-streams");
         var nodes = new NodeSwitchboard(
@@ -23,6 +23,6 @@ internal sealed class NodeRequestFeature : BuiltInFeature
         );
         Streams = new TaskStreamService(manager.Writer, nodes, mailbox, manager.CreateLogger<TaskStreamService>());
         manager.Parts.Add(static () => { }, Streams.DisposeAsync);
-        manager.OwnServices.Add(Api.Ext.TaskStreams.BindService(Streams));
+        manager.OwnServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(Streams));
     }
 }

@@ -74,7 +74,7 @@ internal sealed class ScalingFeature : BuiltInFeature
         ILogger logger = manager.CreateLogger<ScalingService>();
         var service = new ScalingService(manager.Writer, manager.Admission, manager.NodeRequests.SetScaledServices, mailbox, logger);
         manager.Parts.Add(service);
-        manager.LeaderServices.Add(Api.Ext.Scaling.BindService(service));
+        manager.LeaderServices.Add("swarm.ext.v1.Scaling", () => Api.Ext.Scaling.BindService(service));
     }
 
     // During a canary, the previous spec follows the number of replicas. A rollback must not take this for a number that a person entered.

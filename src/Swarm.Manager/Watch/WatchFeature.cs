@@ -19,6 +19,6 @@ internal sealed class WatchFeature : BuiltInFeature
         manager.Group.OnFailure(watch.End);
 
         // Forwarding leaves a watch on this manager unless it is cut off from the leader.
-        manager.LeaderServices.Add(Api.Watch.BindService(watch));
+        manager.LeaderServices.Add("docker.swarmkit.v1.Watch", () => Api.Watch.BindService(watch));
     }
 }

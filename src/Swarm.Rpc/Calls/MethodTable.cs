@@ -9,14 +9,35 @@ namespace Swarm.Rpc;
 internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : ServiceBinderBase
 {
     private readonly Dictionary<string, Func<ServerCall, ServerContext, Task>> _methods = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
+    private Action<string>? _bindOnFirstCall;
 
-    public Func<ServerCall, ServerContext, Task>? Find(string method) => _methods.GetValueOrDefault(method);
+    /// <summary>Gets a method's handler, or null if the method is unknown. Thread-safe.</summary>
+    public Func<ServerCall, ServerContext, Task>? Find(string method)
+    {
+        lock (_gate)
+        {
+            if (_methods.TryGetValue(method, out Func<ServerCall, ServerContext, Task>? handler))
+            {
+                return handler;
+            }
+
+            _bindOnFirstCall?.Invoke(method);
+            return _methods.GetValueOrDefault(method);
+        }
+    }
 
     /// <summary>Adds services, with the checks of their callers and the conversion of their errors.</summary>
     public void AddAll(IEnumerable<ServerServiceDefinition> services, CallerAuthorizer authorizer, ILogger logger)
     {
         var authorization = new AuthorizationInterceptor(authorizer, static context => ((ServerContext)context).PeerIdentity);
         var errors = new ErrorMappingInterceptor(logger);
+        if (services is IMethodCatalog catalog)
+        {
+            _bindOnFirstCall += method => catalog.BindMethod(method)?.With(errors, authorization).BindService(this);
+            return;
+        }
+
         foreach (ServerServiceDefinition service in services)
         {
             service.With(errors, authorization).BindService(this);

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.ObjectModel;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Rpc.Internal;
 
@@ -14,17 +12,15 @@ namespace Swarm.Manager;
 /// A service has no rules only if <see cref="MethodRoles"/> shows that none of its methods needs them. Clients cannot call such a method, or
 /// everybody can call it without a certificate.
 /// </remarks>
-internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerServiceDefinition> services)
-    : ReadOnlyCollection<ServerServiceDefinition>([.. services.Select(service => Secure(manager, service))])
+internal static class SecuredServices
 {
-    private static ServerServiceDefinition Secure(SwarmManager manager, ServerServiceDefinition service)
-    {
-        var methods = new MethodList();
-        service.BindService(methods);
-        return methods.Names.Select(MethodRoles.Of).Any(NeedsRules)
-            ? service.With(new ClientCheck(manager), new ReadOnlyFilter(manager))
-            : service;
-    }
+    public static ServiceCatalog Create(SwarmManager manager, ServiceCatalog services) =>
+        services.Wrap(
+            (methods, allNames) =>
+                allNames.Any(static name => NeedsRules(MethodRoles.Of(name)))
+                    ? methods.With(new ClientCheck(manager), new ReadOnlyFilter(manager))
+                    : methods
+        );
 
     // None means that the table does not contain the method.
     private static bool NeedsRules(AllowedCallers callers) =>
@@ -33,21 +29,4 @@ internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerSe
             (callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient)) != 0
             && !callers.HasFlag(AllowedCallers.Anyone)
         );
-
-    private sealed class MethodList : ServiceBinderBase
-    {
-        public List<string> Names { get; } = [];
-
-        public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, UnaryServerMethod<TIn, TOut>? handler) =>
-            Names.Add(method.FullName);
-
-        public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, ClientStreamingServerMethod<TIn, TOut>? handler) =>
-            Names.Add(method.FullName);
-
-        public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, ServerStreamingServerMethod<TIn, TOut>? handler) =>
-            Names.Add(method.FullName);
-
-        public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, DuplexStreamingServerMethod<TIn, TOut>? handler) =>
-            Names.Add(method.FullName);
-    }
 }

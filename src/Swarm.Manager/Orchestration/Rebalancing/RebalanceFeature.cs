@@ -9,6 +9,6 @@ internal sealed class RebalanceFeature : BuiltInFeature
     public override void AddTo(BuiltInContext manager)
     {
         var service = new RebalanceService(manager.Writer, manager.Time, manager.Placement, manager.Group.ReadAsync);
-        manager.LeaderServices.Add(Api.Ext.Rebalancing.BindService(service));
+        manager.LeaderServices.Add("swarm.ext.v1.Rebalancing", () => Api.Ext.Rebalancing.BindService(service));
     }
 }

@@ -285,6 +285,7 @@ internal sealed class ManagerRunner(
 
     private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
     {
+        IReadOnlyList<ServerServiceDefinition> forPeers = context.Membership.CreateServices(manager, () => IsDemoted);
         var options = new RpcServerOptions
         {
             RemoteAddress = address.Listen,
@@ -296,7 +297,9 @@ internal sealed class ManagerRunner(
                 && manager.Consensus.Members.All.Count == 1
                 && IPAddress.IsLoopback(RpcAddress.ParseListen(address.Listen).Address),
             StartFailed = error => context.Mailbox.Observe(Task.FromException(error)),
-            RemoteServices = [.. manager.RemoteServices, .. context.Membership.CreateServices(manager, () => IsDemoted)],
+
+            // Copying the list binds every method, which a host without peers can avoid.
+            RemoteServices = forPeers.Count == 0 ? manager.RemoteServices : [.. manager.RemoteServices, .. forPeers],
             ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
             LocalServices = manager.LocalServices,

@@ -37,7 +37,7 @@ public sealed class SecuredServicesTests
             )
             .Build();
 
-        Dictionary<string, string> errors = CallAll(world, new SecuredServices(world.Manager, [service]), static _ => true);
+        Dictionary<string, string> errors = CallAll(world, SecuredServices.Create(world.Manager, [service]), static _ => true);
 
         Assert.Contains(Revoked, Assert.Single(errors).Value, StringComparison.Ordinal);
     }
@@ -49,7 +49,7 @@ public sealed class SecuredServicesTests
 
         Dictionary<string, string> errors = CallAll(
             world,
-            new SecuredServices(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]),
+            SecuredServices.Create(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]),
             static _ => true
         );
 
