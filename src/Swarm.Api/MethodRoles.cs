@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Frozen;
-
 namespace Swarm.Api;
 
 /// <summary>Defines which callers may call each gRPC method, by the role in their certificate.</summary>
@@ -16,17 +14,17 @@ public static class MethodRoles
     private const AllowedCallers Readers = AllowedCallers.ReadOnlyClient | Writers;
     private const AllowedCallers Everyone = Joining | Readers;
 
-    private static readonly FrozenDictionary<string, AllowedCallers> Table = Build();
+    private static readonly Dictionary<string, AllowedCallers> Table = Build();
 
     /// <summary>Gets the allowed callers of all methods, by full name. Example: "/docker.swarmkit.v1.Control/ListNodes".</summary>
-    public static IReadOnlyDictionary<string, AllowedCallers> All => Table;
+    public static IReadOnlyDictionary<string, AllowedCallers> All { get; } = Table.AsReadOnly();
 
     /// <summary>Gets the allowed callers of a method.</summary>
     /// <param name="fullMethod">The full name, as in gRPC: "/package.Service/Method".</param>
     /// <returns>The callers. <see cref="AllowedCallers.None"/> for an unknown method, so that the call is rejected.</returns>
     public static AllowedCallers Of(string fullMethod) => Table.GetValueOrDefault(fullMethod, AllowedCallers.None);
 
-    private static FrozenDictionary<string, AllowedCallers> Build()
+    private static Dictionary<string, AllowedCallers> Build()
     {
         var table = new Dictionary<string, AllowedCallers>(StringComparer.Ordinal);
         Add(table, Everyone, "/docker.swarmkit.v1.CA/", "GetRootCACertificate");
@@ -135,7 +133,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.TaskStreams/", "Relay");
         Add(table, Nodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
         Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
-        return table.ToFrozenDictionary(StringComparer.Ordinal);
+        return table;
     }
 
     private static void Add(

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Frozen;
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -20,7 +19,7 @@ public static class StatusText
     private const string TaskTag = "task";
 
     // The codes are on disks, and nodes of other versions read them. Never change one.
-    private static readonly FrozenDictionary<StatusReason, string> Codes = new Dictionary<StatusReason, string>
+    private static readonly Dictionary<StatusReason, string> Codes = new()
     {
         [StatusReason.NodeStopping] = "node-stopping",
         [StatusReason.NodeRestarting] = "node-restarting",
@@ -36,9 +35,9 @@ public static class StatusText
         [StatusReason.CanariesPromoted] = "canaries-promoted",
         [StatusReason.UpdateFromZero] = "update-from-zero",
         [StatusReason.RolledBackBeforeBackup] = "rolled-back-before-backup",
-    }.ToFrozenDictionary();
+    };
 
-    private static readonly FrozenDictionary<string, StatusReason> Reasons = Codes.ToFrozenDictionary(
+    private static readonly Dictionary<string, StatusReason> Reasons = Codes.ToDictionary(
         static entry => entry.Value,
         static entry => entry.Key,
         StringComparer.Ordinal
