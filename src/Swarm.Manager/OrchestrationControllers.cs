@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Scheduler;
 using Swarm.Store;
 
@@ -18,6 +20,7 @@ internal static class OrchestrationControllers
     {
         options = options?.Copy() ?? new OrchestrationOptions();
         options.Validate();
+        bool startsOnDemand = options.StartsOnDemand;
         return
         [
             () => new OtherClusterLabels(),
@@ -27,21 +30,26 @@ internal static class OrchestrationControllers
             () => new SecretAndConfigUpdates(options.Admission),
             () => new BatchJobScheduler(),
             () => new NodeDrain(),
-            () => new ReplicatedOrchestrator(options),
-            () => new GlobalOrchestrator(options),
-            () => new ReplicatedBatchJobOrchestrator(options),
-            () => new GlobalBatchJobOrchestrator(options),
-            () => new ConstraintEnforcer(),
+            OnDemand("replicated", IsWorkload, () => new ReplicatedOrchestrator(options)),
+            OnDemand("global", IsWorkload, () => new GlobalOrchestrator(options)),
+            OnDemand("replicated-job", IsWorkload, () => new ReplicatedBatchJobOrchestrator(options)),
+            OnDemand("global-job", IsWorkload, () => new GlobalBatchJobOrchestrator(options)),
+            OnDemand("constraint-enforcer", IsWorkload, () => new ConstraintEnforcer()),
             () => new RebalanceController(options),
             () => new DefaultNetworks(),
-            () => new NetworkAllocator(options),
-            () => new SchedulingController(options),
-            () => new VolumeController(),
-            () => new TaskReaper(options),
+            OnDemand("allocator", NetworkAllocator.IsNeededBy, () => new NetworkAllocator(options)),
+            OnDemand("scheduler", IsWorkload, () => new SchedulingController(options)),
+            OnDemand("volumes", IsWorkload, () => new VolumeController()),
+            OnDemand("reaper", IsWorkload, () => new TaskReaper(options)),
             () => new RevisionPruning(options),
             () => new BlacklistPruning(),
             () => new UnusedNodeRemoval(),
         ];
+
+        Func<IController> OnDemand(string name, Func<IStoreObject, bool> isNeededBy, Func<IController> create) =>
+            startsOnDemand ? () => new OnDemandController(name, isNeededBy, create) : create;
+
+        static bool IsWorkload(IStoreObject stored) => stored is Service or ClusterTask or Volume;
     }
 
     /// <summary>Creates the same controllers as <see cref="Default(OrchestrationOptions)"/>, with more placement plugins.</summary>

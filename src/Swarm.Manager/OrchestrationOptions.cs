@@ -36,6 +36,9 @@ internal sealed class OrchestrationOptions
     /// <summary>Gets or sets the receiver of <see cref="PlacementOptions.OnPluginError"/>, which the scheduler drives.</summary>
     public PluginRetries? PluginRetries { get; set; }
 
+    /// <summary>Gets or sets whether task and network controllers start on first use. See <see cref="OnDemandController"/>.</summary>
+    public bool StartsOnDemand { get; set; }
+
     /// <summary>Gets or sets the rules for the specs that controllers write.</summary>
     /// <value>Default: the rules of a manager without features.</value>
     public ServiceAdmission Admission { get; set; } = new([], new ManagerStatusList());

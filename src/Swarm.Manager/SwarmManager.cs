@@ -444,6 +444,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Admission = admission,
             Placement = { OnPluginError = _pluginRetries.OnError },
             PluginRetries = _pluginRetries,
+            StartsOnDemand = true,
         };
         Func<IController>[] controllers =
         [

@@ -177,6 +177,18 @@ internal sealed class NetworkAllocator : IController
         return false;
     }
 
+    /// <summary>Gets whether an object needs or holds an allocation, other than the default networks' own ranges.</summary>
+    public static bool IsNeededBy(IStoreObject stored) =>
+        stored switch
+        {
+            Network network => network.DriverState is null || network.Ipam is null || !DefaultNetworks.IsDefault(network),
+            Node node => node.Attachments.Count > 0,
+            Service { Endpoint: not null } or Service { Spec.Endpoint.Ports.Count: > 0 } => true,
+            Service service => PortAndVipPlanner.HasNetworks(service.Spec),
+            ClusterTask task => task.Networks.Count > 0 || TaskAddressPlanner.IsNew(task),
+            _ => false,
+        };
+
     /// <summary>Gets whether a task needs networks before it can run on a node.</summary>
     /// <returns>True if the task uses networks, or publishes ports through the ingress network.</returns>
     public static bool NeedsNetworks(ClusterTask task)
