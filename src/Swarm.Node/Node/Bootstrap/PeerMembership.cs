@@ -96,8 +96,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             return;
         }
 
-        int port = Dependencies.Identity.LoadPort() is > 0 and var saved ? saved : list.FirstPort;
+        // A host that used to run alone has saved a random port, on which its new peers would never find it.
         string advertise = context.Addresses.Advertise;
+        int saved = Dependencies.Identity.LoadPort();
+        int port = saved > 0 && (list.DnsName is null || advertise.Length > 0) ? saved : list.FirstPort;
         IPAddress? source = FindSourceForKnownManagers();
         if (advertise.Length == 0 && source is not null)
         {
