@@ -156,6 +156,9 @@ public static class SwarmNodeServiceCollectionExtensions
             );
         }
 
+        bool hasServices = registered?.IsService(typeof(ServiceDeclaration)) == true;
+        StartupWarmup.Begin(options, hasServices, services.GetRequiredService<ILogger<SwarmNode>>());
+
         SwarmManagerOptions manager = CreateManagerOptions(services);
         INodeIdentityStore identity = services.GetRequiredService<INodeIdentityStore>();
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];

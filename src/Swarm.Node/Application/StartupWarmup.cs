@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
+using Swarm.Manager.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Runs <see cref="ManagerWarmup"/> on a second core. Startup is mostly JIT compilation, and uses only one thread until the log is open.
+/// </summary>
+internal static class StartupWarmup
+{
+    private static int _hasBegun;
+
+    /// <summary>Begins the warmup, at most once per process. Nothing waits for it. Thread-safe.</summary>
+    public static void Begin(SwarmNodeOptions options, bool hasServices, ILogger logger)
+    {
+        // A node that joins others may never lead, and would compile this code for nothing.
+        bool isAlone = options.Peers.Count == 0 && string.IsNullOrEmpty(options.Cluster.JoinToken);
+        bool canHelp = RuntimeFeature.IsDynamicCodeCompiled && Environment.ProcessorCount > 1;
+        if (isAlone && canHelp && Interlocked.Exchange(ref _hasBegun, 1) == 0)
+        {
+            // A wrong guess only costs time.
+            bool isFirstStart = !Directory.Exists(Path.Join(options.StateDirectory, "raft"));
+            ThreadPool.UnsafeQueueUserWorkItem(_ => ManagerWarmup.Run(isFirstStart, hasServices, logger), null);
+        }
+    }
+}
