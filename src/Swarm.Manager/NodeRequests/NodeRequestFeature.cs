@@ -21,8 +21,9 @@ internal sealed class NodeRequestFeature : BuiltInFeature
             manager.Group.Connector,
             mailbox
         );
-        Streams = new TaskStreamService(manager.Writer, nodes, mailbox, manager.CreateLogger<TaskStreamService>());
-        manager.Parts.Add(static () => { }, Streams.DisposeAsync);
-        manager.OwnServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(Streams));
+        var streams = new TaskStreamService(manager.Writer, nodes, mailbox, manager.CreateLogger<TaskStreamService>());
+        Streams = streams;
+        manager.Parts.Add(static () => { }, streams.DisposeAsync);
+        manager.OwnServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(streams));
     }
 }
