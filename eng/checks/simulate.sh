@@ -3,6 +3,7 @@
 # usage: eng/checks/simulate.sh NAME [FIRST_SEED] [SEEDS] [ARGUMENT...]      the default of FIRST_SEED is 1
 #
 #   claims FIRST_SEED SEEDS [ACTIONS]    jobs, keys and locks under faults about as long as a lease (default: 1,000 seeds). ACTIONS: as for managers
+#   sleep FIRST_SEED SEEDS [ACTIONS]     a single host that sleeps between faults, then grows to three (default: 1,000 seeds)
 #   claim-protocol FIRST_SEED SEEDS [ACTIONS]
 #                                        the same rules and the same code of claims, on models of Raft and gRPC (default: 50,000 seeds)
 #   cluster FIRST_SEED SEEDS [NODES] [TASKS] [FAULTS] [LOSS]
@@ -48,6 +49,13 @@ simulate_claims() {
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
   build_and_test tests/Swarm.Jobs.Tests --filter-method '*ClaimSimulationTests.RandomFaults_*'
+}
+
+simulate_sleep() {
+  seeds "${1:-1}" "${2:-1000}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Jobs.Tests --filter-method '*SleepSimulationTests.RandomFaults_*'
 }
 
 simulate_claim_protocol() {

@@ -118,7 +118,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
         _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
         _streams = new TaskStreamListener(options, _tasks, connector, managers, mailboxes, _mailbox, _logger, _stopping.Token);
-        var machine = new SessionMachine(options, managers, random);
+        var machine = new SessionMachine(options, managers, random)
+        {
+            HasStableDescription = options.Networks is null && executors.All(static executor => executor is InProcessExecutor),
+        };
         _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
         ConnectParts(options);
     }

@@ -170,6 +170,13 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<bool> IsFinalShutdown { get; set; } = static () => false;
 
+    /// <summary>
+    /// Gets or sets a function that returns true if heartbeats can stop until it invokes the given callback. Default: always false.
+    /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<Action, bool> TrySleep { get; set; } = static _ => false;
+
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
     internal void Validate()

@@ -95,6 +95,11 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw.</remarks>
     public event EventHandler<LeadershipChangedEventArgs>? LeadershipChanged;
 
+    /// <summary>Gets or sets a callback that receives each state just before it becomes <see cref="Committed"/>.</summary>
+    /// <remarks>Only for other Swarm packages. Set it before <see cref="Start"/>. It must not block or throw.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<StoreView>? BeforePublish { get; set; }
+
     /// <summary>Gets the logger for errors and leadership changes. By default, nothing is logged.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
@@ -361,6 +366,7 @@ public sealed class StoreWriter : IAsyncDisposable
                     _proposer.Propose(propose.Proposal);
                     break;
                 case WriterOutput.Publish publish:
+                    BeforePublish?.Invoke(publish.Item.View);
                     Volatile.Write(ref _committed, publish.Item.View);
                     Feed.Publish(publish.Item);
                     StoreMeter.ChangesCommitted.Measure(publish.Item.Changes.Count);

@@ -17,7 +17,11 @@ internal abstract record SessionInput
     internal sealed record Stopped : SessionInput;
 
     /// <summary>The time <see cref="SessionMachine.NextDue"/> was reached.</summary>
-    internal sealed record Ticked : SessionInput;
+    /// <param name="MaySleep">True if the manager needs no heartbeats until <see cref="Woken"/>.</param>
+    internal sealed record Ticked(bool MaySleep = false) : SessionInput;
+
+    /// <summary>The manager may need heartbeats again.</summary>
+    internal sealed record Woken : SessionInput;
 
     /// <summary>The node's certificate was renewed. Open a new connection and keep the session.</summary>
     internal sealed record Reopen : SessionInput;

@@ -26,6 +26,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     // for the timeouts of silent managers.
     private const int PeriodsPerRound = 2;
 
+    private const int DescriptionIntervalsAsleep = 3;
+
     private readonly List<SessionOutput> _outputs = [];
 
     // The addresses that have failed since a session last opened. The oldest failure is first.
@@ -41,6 +43,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private DateTimeOffset? _openSince;
     private NodeDescription? _lastDescription;
     private bool _reopen;
+    private bool _isAsleep;
 
     // The times of the next actions. Null means that no action is planned.
     private DateTimeOffset? _retryAt;
@@ -70,6 +73,9 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     internal bool IsOpen => _phase == Phase.Open;
 
+    /// <summary>Gets whether the description depends on nothing outside this process, so a sleeping node can poll it less often.</summary>
+    internal bool HasStableDescription { get; init; }
+
     /// <summary>
     /// The timeout of a heartbeat. Large clusters have longer periods. Their nodes wait longer, because a new connection costs a busy
     /// manager much more than a late heartbeat.
@@ -95,8 +101,12 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 _phase = Phase.Stopped;
                 ClearTimers();
                 break;
-            case SessionInput.Ticked:
-                Tick(now);
+            case SessionInput.Ticked ticked:
+                Tick(ticked.MaySleep, now);
+                break;
+            case SessionInput.Woken when _isAsleep && _phase == Phase.Open:
+                _describeAt = Earliest(_describeAt, now + options.DescriptionInterval);
+                SendHeartbeat(now);
                 break;
             case SessionInput.Reopen when _phase == Phase.Open:
                 _reopen = true;
@@ -129,7 +139,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         return [.. _outputs];
     }
 
-    private void Tick(DateTimeOffset now)
+    private void Tick(bool maySleep, DateTimeOffset now)
     {
         if (_retryAt <= now)
         {
@@ -150,14 +160,19 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             FailAttempt(SessionPart.Heartbeat, StatusCode.DeadlineExceeded, reason, now);
         }
 
-        if (_heartbeatAt <= now)
+        if (_heartbeatAt <= now && maySleep)
+        {
+            _heartbeatAt = null;
+            _isAsleep = true;
+        }
+        else if (_heartbeatAt <= now)
         {
             SendHeartbeat(now);
         }
 
         if (_describeAt <= now)
         {
-            _describeAt = now + options.DescriptionInterval;
+            _describeAt = now + (options.DescriptionInterval * (_isAsleep && HasStableDescription ? DescriptionIntervalsAsleep : 1));
             _outputs.Add(new SessionOutput.ReadDescription());
         }
     }
@@ -380,6 +395,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     private void SendHeartbeat(DateTimeOffset now)
     {
+        _isAsleep = false;
         _heartbeatAt = null;
         _heartbeatDeadline = now + HeartbeatTimeout;
         _outputs.Add(new SessionOutput.SendHeartbeat(_epoch, _sessionId));

@@ -46,7 +46,7 @@ internal sealed partial class SessionRunner
         _events = events;
         _logger = logger;
         _clock = new MonotonicClock(mailbox.Time);
-        _timer = new MailboxTimer(mailbox, () => _clock.Now, () => Step(new SessionInput.Ticked()));
+        _timer = new MailboxTimer(mailbox, () => _clock.Now, () => Step(new SessionInput.Ticked(options.TrySleep(Wake))));
     }
 
     internal void Start() => Step(new SessionInput.Started());
@@ -120,6 +120,8 @@ internal sealed partial class SessionRunner
             // The session ended. A shutdown is announced again in the next session.
         }
     }
+
+    private void Wake() => _mailbox.Post(() => Step(new SessionInput.Woken()));
 
     // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
     private void Step(SessionInput input)

@@ -45,6 +45,18 @@ internal sealed class VitalScheduler
 
     public bool HasThreads => Volatile.Read(ref _threads) > 0;
 
+    /// <summary>Gets whether any thread is running a mailbox.</summary>
+    public bool IsBusy
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _threads > _idle.Count;
+            }
+        }
+    }
+
     /// <summary>Wakes a further thread if work waits, for example behind a long turn.</summary>
     public void Help() => Wake(minReady: 1);
 
@@ -72,12 +84,13 @@ internal sealed class VitalScheduler
         if (sleeper is null)
         {
             VitalThread.Start("swarm-vital", Run);
-            Timers.Start();
         }
         else
         {
             sleeper.Set();
         }
+
+        Timers.WatchScheduler();
     }
 
     private void Run()

@@ -14,6 +14,7 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
 {
     private static readonly TimeSpan MinCheckInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxCheckInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly SortedSet<VitalTimer> _timers = new(
@@ -24,6 +25,7 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
     private long _lastNumber;
     private TimeSpan _sleepsUntil;
     private bool _isRunning;
+    private bool _hasNewWork;
 
     public override long TimestampFrequency => clock.TimestampFrequency;
 
@@ -42,8 +44,28 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
         return timer;
     }
 
+    /// <summary>Resumes the checks for work that is stuck behind a long turn. They stop while the scheduler is idle.</summary>
+    public void WatchScheduler()
+    {
+        lock (_gate)
+        {
+            _hasNewWork = true;
+            Start();
+            EndLongSleep();
+        }
+    }
+
+    private void EndLongSleep()
+    {
+        if (_sleepsUntil > Now + MaxCheckInterval)
+        {
+            _sleepsUntil = TimeSpan.Zero;
+            _wake.Set();
+        }
+    }
+
     /// <summary>Starts the thread, unless it runs.</summary>
-    public void Start()
+    private void Start()
     {
         lock (_gate)
         {
@@ -68,6 +90,12 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
             _timers.Remove(timer);
             if (dueTime == Timeout.InfiniteTimeSpan)
             {
+                // Without timers, the thread may be able to exit.
+                if (_timers.Count == 0)
+                {
+                    EndLongSleep();
+                }
+
                 return true;
             }
 
@@ -113,7 +141,8 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
                 }
 
                 TimeSpan now = Now;
-                TimeSpan latest = now + MaxCheckInterval;
+                TimeSpan latest = now + (_hasNewWork || _timers.Count == 0 || scheduler.IsBusy ? MaxCheckInterval : MaxSleep);
+                _hasNewWork = false;
                 _sleepsUntil = _timers.Min?.Due < latest ? _timers.Min!.Due : latest;
                 wait = _sleepsUntil - now;
             }

@@ -123,6 +123,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
             if (!waiter.Result.Task.IsCompleted)
             {
                 runner.Waits.Set(waiter.Result, waiter.Caller, claim);
+                runner.Wake();
             }
         }
 

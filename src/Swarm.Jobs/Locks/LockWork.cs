@@ -45,6 +45,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
             {
                 isAbandoned = true;
                 _abandoned.Add(run.Claim.Lock.Name);
+                runner.Wake();
                 ClaimLog.LockNotDisposed(runner.Logger, DescribeAbandoned(run.Claim.Lock.Name));
 
                 // Nobody else can end it, for example at the stop of the host.

@@ -56,6 +56,8 @@ internal sealed partial class ClaimRunner
     // The lease creates the work of this host. So no call starts without it, except during a backoff.
     private ClaimRoute GetRoute()
     {
+        // Only a renewal replaces a broken route.
+        Wake();
         if ((_lease.IsHeld || _stalls.IsBackingOff) && _connection.Route is { Term: > 0 } route && _phase != Phase.Ended)
         {
             return route;
@@ -102,6 +104,12 @@ internal sealed partial class ClaimRunner
         if (_lease.IsHeld && now - _lease.RenewedAt >= _times.HedgeDelay && IsAlone(_lease.LeaseId))
         {
             _lease.RenewAlone(now);
+            SetDeadlines();
+        }
+        else if (_lease.IsHeld && (now - _deadline.TimeSinceWake) is { } woken && woken - _lease.RenewedAt >= _times.HedgeDelay)
+        {
+            // A second node joined while this host was asleep.
+            _lease.RenewAlone(woken);
             SetDeadlines();
         }
 
@@ -297,6 +305,7 @@ internal sealed partial class ClaimRunner
             _hasLease = true;
             _hasHadLease = true;
             _calls.SetSession(response.SessionId);
+            CountQuietRenewal();
         }
 
         _clusterProblems = response.Problems;
@@ -447,6 +456,7 @@ internal sealed partial class ClaimRunner
         }
 
         _stream = null;
+        Wake();
         if (hasWorked)
         {
             _lease.Hurry();

@@ -382,7 +382,10 @@ internal sealed partial class ClaimRunner
 
         // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
         _timer.Set(null);
-        _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptEnd));
+        if (!TrySleep())
+        {
+            _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptEnd));
+        }
     }
 
     private static DateTimeOffset Earliest(DateTimeOffset first, DateTimeOffset? second) => second < first ? second.Value : first;

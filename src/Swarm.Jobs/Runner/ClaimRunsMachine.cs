@@ -56,6 +56,12 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     /// <summary>Gets the time for <see cref="EndKept"/>. Null if no job waits for it.</summary>
     public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
 
+    /// <summary>Gets whether no run needs a timer. Started keys, leader-only work and held locks need none.</summary>
+    public bool IsIdle =>
+        NextStart is null
+        && _stopping.Count == 0
+        && !_executing.Any(static run => run.Work.Rules.IsJob || (run.Work.Rules.HasManyKeys && run.Stage == RunStage.Starting));
+
     /// <summary>Gets the log index of the last stream message. 0 until the first one of a lease.</summary>
     public ulong Index => _index;
 

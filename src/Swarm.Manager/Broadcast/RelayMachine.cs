@@ -23,7 +23,9 @@ internal sealed class RelayMachine
         _detours = new DetourPlanner(_callers);
     }
 
-    public bool IsEmpty => _callers.Count == 0 && _log.First == _log.Next && _forwarded.First == _forwarded.Next;
+    public bool IsEmpty => _callers.Count == 0 && IsDrained;
+
+    public bool IsDrained => _log.First == _log.Next && _forwarded.First == _forwarded.Next;
 
     public RelayCaller Open(RelayRequest first, TimeSpan now)
     {

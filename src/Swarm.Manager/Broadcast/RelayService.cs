@@ -9,7 +9,10 @@ namespace Swarm.Manager;
 /// <summary>The gRPC service around <see cref="RelayMachine"/>. It has no timer and no memory until a host calls it. Thread-safe.</summary>
 /// <param name="mailbox">No vital one, so that a flood of messages delays no lease.</param>
 /// <param name="ids">Creates the id of the log.</param>
-internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : BroadcastRelay.BroadcastRelayBase, IAsyncDisposable
+/// <param name="isOnlyNode">Checks whether this manager is the whole cluster.</param>
+internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool> isOnlyNode)
+    : BroadcastRelay.BroadcastRelayBase,
+        IAsyncDisposable
 {
     private readonly long _started = mailbox.Time.GetTimestamp();
     private readonly OrderedDictionary<RelayCaller, Call> _calls = [];
@@ -58,13 +61,14 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
         RelayCaller caller = Machine.Open(requests.Current, Now);
         var call = new Call(caller, responses, end);
         _calls.Add(caller, call);
-        _timer ??= mailbox.Time.CreateTimer(_ => mailbox.Post(Tick), null, BroadcastLimits.Tick, BroadcastLimits.Tick);
+        StartTimer();
         try
         {
             Wake(call);
             while (await requests.MoveNext(end.Token))
             {
                 LabelValues.Require(HasValidIds(requests.Current), "the request has too many relays, or an invalid relay or sender id");
+                StartTimer();
                 bool isUrgent = Machine.Receive(caller, requests.Current, Now);
                 foreach (Call reader in isUrgent ? _calls.Values : (IEnumerable<Call>)[call])
                 {
@@ -107,8 +111,32 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
 
     private void End(RelayCaller caller) => _calls.GetValueOrDefault(caller)?.End.Cancel();
 
+    private void StartTimer()
+    {
+        if (_timer is null && !_isStopped)
+        {
+            ExcuseSilence();
+            _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Tick), null, BroadcastLimits.Tick, BroadcastLimits.Tick);
+        }
+    }
+
+    private void ExcuseSilence()
+    {
+        foreach (RelayCaller caller in _calls.Keys)
+        {
+            caller.LastHeard = Now;
+        }
+    }
+
     private void Tick()
     {
+        // The only host sends no status while it sleeps.
+        bool isAlone = _calls.Count == 1 && isOnlyNode();
+        if (isAlone)
+        {
+            ExcuseSilence();
+        }
+
         Machine.Tick(Now).ForEach(End);
         foreach (Call call in _calls.Values)
         {
@@ -118,7 +146,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
             }
         }
 
-        if (Machine.IsEmpty)
+        if (Machine.IsEmpty || (isAlone && Machine.IsDrained))
         {
             _timer?.Dispose();
             _timer = null;

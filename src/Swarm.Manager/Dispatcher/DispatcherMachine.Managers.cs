@@ -187,7 +187,14 @@ internal sealed partial class DispatcherMachine
 
     // Such a node may use another manager since long, for example if this manager was paused. A new report would take the node from there.
     private void DisconnectSilentNodes(DateTimeOffset now) =>
-        Disconnect([.. _sessions.Connected.Where(s => s.IsHeartbeatOverdue(now)).Select(static s => s.NodeId)], now);
+        Disconnect(
+            [
+                .. _sessions
+                    .Connected.Where(s => s.IsHeartbeatOverdue(now) && !IsExemptFromHeartbeats(s.NodeId))
+                    .Select(static s => s.NodeId),
+            ],
+            now
+        );
 
     // The node may have returned in the meantime. So the leader gets a report, and the wait for heartbeats continues.
     private void Disconnect(IEnumerable<string> nodeIds, DateTimeOffset now)

@@ -101,6 +101,11 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
             return;
         }
 
+        if (view.Count<Node>() > 1 && IsExemptFromHeartbeats(_managerNodeId))
+        {
+            _heartbeats.OnConnected(_managerNodeId, now);
+        }
+
         _view = view;
         foreach (StoreChange change in changes)
         {
@@ -147,6 +152,11 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _assignments.OnTimer(_view, now);
         foreach (string nodeId in _heartbeats.OnTimer(now))
         {
+            if (IsExemptFromHeartbeats(nodeId))
+            {
+                continue;
+            }
+
             NodeSession session = _sessions.End(nodeId);
             _assignments.Close(nodeId, LeaderErrors.MustDisconnect());
             Report(session, now);
@@ -274,8 +284,14 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     {
         _assignments.OnStreamClosed(stream);
         _liveness?.OnStreamClosed(stream, now);
+        bool wasExempt = IsExemptFromHeartbeats(_managerNodeId);
         if (_sessions.OnStreamClosed(stream) is { } session)
         {
+            if (wasExempt)
+            {
+                _heartbeats.OnConnected(session.NodeId, now);
+            }
+
             // The session stays valid until a heartbeat is missing, so the node can open a new stream for it.
             // A node closes its connection itself if it gets no response, for example because this manager was paused.
             session.MayHaveEnded = session.NodeId != _managerNodeId && !session.HasLateHeartbeat(now);
@@ -372,6 +388,12 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         new(SwarmErrorCode.NotLeader, "this manager has no contact with a leader. Try another manager, or try again in a moment");
 
     private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasEnded());
+
+    // The only node runs in this process, and no other node could take over its tasks. Its timer must restart when the exemption ends.
+    private bool IsExemptFromHeartbeats(string nodeId) =>
+        nodeId == _managerNodeId
+        && _view.Count<Node>() == 1
+        && _sessions.Connected.Any(session => session.NodeId == _managerNodeId && !session.IsRestarting);
 
     private Node CheckNode(string nodeId, NodeDescription? description)
     {

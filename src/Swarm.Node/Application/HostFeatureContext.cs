@@ -31,7 +31,8 @@ public sealed class HostFeatureContext
     /// <summary>Gets a logger factory that is safe to use in vital mailboxes, because a slow log sink cannot block them.</summary>
     public ILoggerFactory Loggers { get; }
 
-    /// <summary>Gets the latest load sample, without locking. The node takes one every second.</summary>
+    /// <summary>Gets the latest load sample. The node takes one every second.</summary>
+    /// <remarks>An idle single node stops sampling. Reading this property returns its last sample and resumes sampling.</remarks>
     public HostLoad Load => _node.Life.Load.Current;
 
     /// <summary>Gets the time allowed for the whole shutdown, from <see cref="HostFeature.BeginStop"/>. Null if unlimited.</summary>
@@ -56,6 +57,18 @@ public sealed class HostFeatureContext
 
     /// <summary>Returns <see cref="Load"/>, first taking a sample if one is overdue because the process was just paused.</summary>
     public HostLoad RefreshLoad() => _node.Life.Load.Refresh();
+
+    /// <summary>Checks whether a feature can stop its timers because this node is the whole cluster, and arranges to wake it.</summary>
+    /// <param name="wake">
+    /// Called once, just before the next commit becomes visible or the manager stops, and therefore before a second node is admitted. It
+    /// can run on the store's thread, so it must not block or throw. Pass the same method each time: equal delegates are registered once.
+    /// </param>
+    /// <returns>True if <paramref name="wake"/> is registered. False if the node is not alone, not ready or not leading.</returns>
+    public bool TrySleep(Action wake)
+    {
+        ArgumentNullException.ThrowIfNull(wake);
+        return _node.Context.Quiescence.TrySleep(wake);
+    }
 
     /// <summary>Gets a feature of the manager in this process. Null if no manager is running here, or it lacks the feature.</summary>
     [Experimental("SWARM001")]

@@ -34,6 +34,8 @@ internal sealed class BroadcastRunner : HostFeature
     private ITimer? _timer;
     private TimeSpan _lastConnected;
     private TimeSpan _stopBy;
+    private TimeSpan _awakeUntil;
+    private bool _isAsleep;
     private TimeSpan _nextLog;
     private string _loggedProblem = "";
     private long _localIndex;
@@ -143,6 +145,11 @@ internal sealed class BroadcastRunner : HostFeature
 
     public void Receive(RelayResponse response)
     {
+        if (response.Batches.Count > 0)
+        {
+            StayAwake();
+        }
+
         TimeSpan now = Now;
         bool hasGap = response.HasDropped;
         foreach (BroadcastBatch summary in response.Dropped)
@@ -170,6 +177,11 @@ internal sealed class BroadcastRunner : HostFeature
 
     public void OnOpened(string relay, bool isResumed)
     {
+        if (Epoch > 0)
+        {
+            StayAwake();
+        }
+
         Receiver.OnRelayOpened(relay, isResumed, Now);
         SelectPublisher();
         _links.ForEach(static link => link.Send());
@@ -179,6 +191,7 @@ internal sealed class BroadcastRunner : HostFeature
     /// <param name="relay">The id of the relay. Null if it has never responded to this call.</param>
     public void OnClosed(RelayLink link, string? relay)
     {
+        StayAwake();
         if (relay is not null)
         {
             Epoch++;
@@ -222,6 +235,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     private void Flush()
     {
+        StayAwake();
         Interlocked.Exchange(ref _isFlushPosted, 0);
         _publisher?.Send();
         List<BroadcastBatch> own = [];
@@ -236,7 +250,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     private void Tick()
     {
-        if (_stopped.Task.IsCompleted)
+        if (_stopped.Task.IsCompleted || _isAsleep)
         {
             return;
         }
@@ -259,6 +273,37 @@ internal sealed class BroadcastRunner : HostFeature
         }
 
         EndIfDone();
+        SleepIfIdle();
+    }
+
+    private void SleepIfIdle()
+    {
+        bool isIdle = Now >= _awakeUntil && _problem.Length == 0 && _links is [{ IsOwn: true, OpenSince: not null }];
+        if (isIdle && _node.Context.Quiescence.TrySleep(PostWake))
+        {
+            _isAsleep = true;
+            _timer?.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    // Ticks are needed until the buffered messages have expired and any gap has been reported.
+    private void StayAwake()
+    {
+        _awakeUntil = Now + BroadcastLimits.Retention + BroadcastLimits.MaxSilence;
+        Wake();
+    }
+
+    private void PostWake() => Mailbox.Post(Wake);
+
+    private void Wake()
+    {
+        if (_isAsleep)
+        {
+            _isAsleep = false;
+            _lastConnected = Now;
+            _links.ForEach(static link => link.OnWoken());
+            _timer?.Change(BroadcastLimits.Tick, BroadcastLimits.Tick);
+        }
     }
 
     private string FindProblem()
@@ -315,6 +360,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     private void BeginEnd()
     {
+        StayAwake();
         if (!_isEnding)
         {
             _isEnding = true;

@@ -85,6 +85,13 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
     public void Close() => _call?.End.Cancel();
 
+    /// <summary>Keeps the time for which this host slept from counting as silence from the relay.</summary>
+    public void OnWoken()
+    {
+        LastResponse = runner.Now;
+        _call?.LastHeard = LastResponse;
+    }
+
     private static bool IsCallError(Exception error) =>
         ManagerCalls.IsCallError(error) || error is InvalidOperationException or IOException;
 

@@ -8,10 +8,13 @@ namespace Swarm.Hosting;
 
 /// <summary>The I/O adapter of <see cref="LoadMachine"/>. It measures the host once in a second, on a vital thread. Thread-safe.</summary>
 /// <param name="mailboxes">Creates the mailboxes, and measures the process. With a fake clock, the host is always well.</param>
+/// <param name="quiescence">Lets a healthy single node stop sampling while nobody reads the samples.</param>
 /// <param name="getWriteAge">Gets how long the oldest unfinished write to the log has waited.</param>
 /// <param name="logger">Receives the changes.</param>
-internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getWriteAge, ILogger logger)
+internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescence, Func<TimeSpan> getWriteAge, ILogger logger)
 {
+    private const int SamplesBeforeSleep = 3;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -24,8 +27,18 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     private Probe? _probe;
     private string _pauseReason = "";
     private Standstill _standstill;
+    private int _unreadSamples;
+    private bool _isAsleep;
 
-    public HostLoad Current => _current;
+    /// <summary>Gets the latest sample, and resumes sampling if the monitor is asleep.</summary>
+    public HostLoad Current
+    {
+        get
+        {
+            Wake();
+            return _current;
+        }
+    }
 
     /// <summary>Gets whether the monitor measures.</summary>
     public bool IsRunning => Volatile.Read(ref _timer) is not null;
@@ -52,6 +65,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     /// <summary>Takes an overdue sample, because a caller can run before the timer after a pause.</summary>
     public HostLoad Refresh()
     {
+        Wake();
         lock (_gate)
         {
             if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
@@ -63,13 +77,34 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
         }
     }
 
+    private void Wake()
+    {
+        if (Interlocked.Exchange(ref _unreadSamples, 0) < SamplesBeforeSleep)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (_isAsleep)
+            {
+                // A new baseline keeps the time asleep from looking like a process pause.
+                _isAsleep = false;
+                _sampled = Time.GetTimestamp();
+                _usage = mailboxes.ReadUsage(includeThreads: false).GetValueOrDefault();
+                _probe = null;
+                _timer?.Change(Interval, Interval);
+            }
+        }
+    }
+
     private void Sample()
     {
         lock (_gate)
         {
             long now = Time.GetTimestamp();
             TimeSpan interval = Time.GetElapsedTime(_sampled, now);
-            if (interval < Interval / 2)
+            if (_isAsleep || interval < Interval / 2)
             {
                 return;
             }
@@ -98,6 +133,13 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
 
             _machine.Add(new LoadSample(interval, used, poolDelay, pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
             Publish(_machine.Current with { Standstill = _standstill, LastPauseReason = _pauseReason });
+
+            // Registering before counting ensures that a concurrent Wake either resets the count or sees it and waits for the lock.
+            if (_current.IsWell && quiescence.TrySleep(Wake) && Interlocked.Increment(ref _unreadSamples) >= SamplesBeforeSleep)
+            {
+                _isAsleep = true;
+                _timer?.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            }
         }
     }
 

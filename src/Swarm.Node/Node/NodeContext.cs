@@ -96,6 +96,9 @@ internal sealed class NodeContext
 
     public NodeEnroller Enroller { get; }
 
+    /// <summary>Gets the object that lets an idle single node stop its timers. Thread-safe.</summary>
+    public Quiescence Quiescence { get; } = new();
+
     public TimeProvider Time => Mailbox.Time;
 
     /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>

@@ -130,7 +130,10 @@ internal sealed class SocketPoller(string name)
         // Windows reports a failed connection attempt only in this list.
         _failed.Clear();
         _failed.AddRange(_writers.Keys);
-        Socket.Select(_readable, _writable, _failed, _work.IsEmpty ? MaxIdleTime : TimeSpan.Zero);
+
+        // The timeout only lets the thread exit, which it cannot do while it has sockets.
+        TimeSpan timeout = _readers.Count + _writers.Count > 0 ? Timeout.InfiniteTimeSpan : MaxIdleTime;
+        Socket.Select(_readable, _writable, _failed, _work.IsEmpty ? timeout : TimeSpan.Zero);
         bool isActive = _readable.Count + _writable.Count + _failed.Count > 0;
         if (_readable.Remove(_wake!))
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
@@ -22,6 +23,9 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
 
     /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
     public long? MemoryLimit { get; set; }
+
+    /// <summary>Gets the addresses of DNS names other than those of the machines.</summary>
+    public Dictionary<string, IPAddress[]> Dns { get; } = [];
 
     public Func<MailRun, Task> OnMail { get; set; } = static _ => Task.CompletedTask;
 
@@ -169,6 +173,9 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
 
     public Claim[] Claims(string work) =>
         [.. State.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>().Where(c => c.Work == work)];
+
+    protected override IPAddress[] Resolve(SimulatedMachine machine, string name) =>
+        Dns.GetValueOrDefault(name) ?? base.Resolve(machine, name);
 
     protected override void OnBoot(SimulatedMachine machine)
     {

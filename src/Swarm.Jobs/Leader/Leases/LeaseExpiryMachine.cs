@@ -71,6 +71,11 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 
             if (change.Action == ChangeAction.Remove || lease.HasEnded)
             {
+                if (IsSuspended(lease.Id))
+                {
+                    Extend(lease, now);
+                }
+
                 _valid.Remove(lease.Id);
                 SetExpiry(lease.Id, isLong: false, null);
                 if (change.Action == ChangeAction.Remove || lease.HasLongEnded)
@@ -104,6 +109,12 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
             return null;
         }
 
+        // A new lease can replace the one that this process was holding without a timer.
+        if (isOwn && IsSuspended(OwnLeaseId))
+        {
+            Extend(_valid[OwnLeaseId], now);
+        }
+
         OwnLeaseId = isOwn && lease.Fate != HostLease.Types.Fate.Survived ? leaseId : OwnLeaseId;
         Extend(lease, now);
         return lease;
@@ -114,6 +125,9 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         int order = (x.Due, x.IsLong).CompareTo((y.Due, y.IsLong));
         return order != 0 ? order : string.CompareOrdinal(x.Id, y.Id);
     }
+
+    // The only node's own lease cannot expire, so it has no timers while its host sleeps.
+    private bool IsSuspended(string id) => _valid.ContainsKey(id) && !_expiries.ContainsKey((id, false));
 
     private void SetExpiry(string id, bool isLong, DateTimeOffset? due)
     {
@@ -136,9 +150,9 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         {
             string id = expiry.Id;
             SetExpiry(id, isLong, null);
-            if (_isAlone && id == OwnLeaseId && _valid.TryGetValue(id, out HostLease? own))
+            if (_isAlone && id == OwnLeaseId && _valid.ContainsKey(id))
             {
-                Extend(own, now);
+                SetExpiry(id, !isLong, null);
                 continue;
             }
 

@@ -9,9 +9,13 @@ namespace Swarm.Jobs;
 internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = null)
 {
     private volatile Period? _period;
+    private volatile Period? _afterWake;
 
-    public bool IsValid =>
-        _period is { } period && ((!HasRunOut && time.GetUtcNow() - period.SystemTime < period.Length) || isAlone?.Invoke() == true);
+    // OnWake runs before the node stops being alone, so this order leaves no gap between the last two conditions.
+    public bool IsValid => _period is { } period && (IsCurrent(period) || isAlone?.Invoke() == true || IsCurrent(_afterWake));
+
+    /// <summary>Gets the time since <see cref="OnWake"/> last renewed the lease, or null if it never did.</summary>
+    public TimeSpan? TimeSinceWake => _afterWake is { } period ? GetAge(period) : null;
 
     /// <summary>Gets whether the monotonic clock has reached the deadline. The system time can reach it earlier.</summary>
     public bool HasRunOut => _period is not { } period || time.GetElapsedTime(period.Timestamp) >= period.Length;
@@ -24,6 +28,22 @@ internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = nul
         DateTimeOffset systemTime = time.GetUtcNow();
         _period = new Period(timestamp, systemTime, end - clock.Now);
     }
+
+    /// <summary>Renews the lease of a host that has been asleep, provided that it is still the only node.</summary>
+    public void OnWake(TimeSpan length)
+    {
+        // The clocks are read first, so a pause at any point can only shorten the lease.
+        var period = new Period(time.GetTimestamp(), time.GetUtcNow(), length);
+        if (isAlone?.Invoke() == true)
+        {
+            _afterWake = period;
+        }
+    }
+
+    private bool IsCurrent(Period? period) => period is not null && GetAge(period) < period.Length;
+
+    private TimeSpan GetAge(Period period) =>
+        TimeSpan.FromTicks(Math.Max(time.GetElapsedTime(period.Timestamp).Ticks, (time.GetUtcNow() - period.SystemTime).Ticks));
 
     private sealed record Period(long Timestamp, DateTimeOffset SystemTime, TimeSpan Length);
 }

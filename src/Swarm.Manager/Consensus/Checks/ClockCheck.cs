@@ -24,7 +24,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
     private static readonly DateTimeOffset MaxTime = new(9000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly Dictionary<ulong, DateTimeOffset> _readings = [];
-    private ITimer? _timer;
+    private GroupTimer? _timer;
     private bool _hasWarned;
     private volatile bool _knowsQuorum;
     private volatile bool _isDisposed;
@@ -55,7 +55,9 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
     {
         consensus.Proposer.BeforeLeading = BeforeLeading;
         consensus.Members.Changed += OnMembersChanged;
-        _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(() => ReadAsync(Others)), null, TimeSpan.Zero, Interval);
+        _timer = new GroupTimer(consensus, mailbox, () => mailbox.Observe(ReadAsync(Others))) { Interval = Interval };
+        _timer.Start();
+        mailbox.Post(() => ReadAsync(Others));
     }
 
     public ValueTask DisposeAsync()

@@ -33,7 +33,7 @@ internal sealed class StateCheck(
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
-    private ITimer? _timer;
+    private GroupTimer? _timer;
     private Task _checking = Task.CompletedTask;
     private int _checksUntilComparison;
     private ulong? _indexAtFailedRead;
@@ -43,7 +43,11 @@ internal sealed class StateCheck(
     /// <summary>Gets why the state of this manager cannot be trusted, and what to do. Empty if nothing is wrong.</summary>
     public string Problem => _standstill is { } standstill && writer.Committed.Index == standstill.Index ? standstill.Problem : _difference;
 
-    public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, Interval, Interval);
+    public void Start()
+    {
+        _timer = new GroupTimer(consensus, mailbox, Check) { Interval = Interval };
+        _timer.Start();
+    }
 
     public override Task<StateHashResponse> Get(StateHashRequest request, ServerCallContext context) =>
         mailbox.RunAsync(async () =>

@@ -4,18 +4,18 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Runs a check of the other managers each second. It pauses while this manager leads a group without other members. Thread-safe.
+/// Runs a check of the other managers periodically. It pauses while this manager leads a group without other members. Thread-safe.
 /// </summary>
 /// <param name="consensus">The Raft node and its members.</param>
 /// <param name="mailbox">Runs the check. Also provides the clock.</param>
 /// <param name="check">The check. It also runs once before each pause.</param>
 internal sealed class GroupTimer(ManagerConsensus consensus, Mailbox mailbox, Action check) : IDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
-
     private ITimer? _timer;
     private bool _isPaused;
     private volatile bool _isDisposed;
+
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
     public void Start()
     {

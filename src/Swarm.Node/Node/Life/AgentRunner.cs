@@ -259,6 +259,7 @@ internal sealed class AgentRunner(
     {
         SwarmAgentOptions options = context.Dependencies.Agent;
         options.NodeId = context.Current.NodeId;
+        options.TrySleep = context.Quiescence.TrySleep;
         _isLeaving = false;
         options.IsFinalShutdown = () => context.IsEphemeral || _isLeaving || !context.Options.Tasks.KeepIrreplaceable;
         options.KeepsIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();

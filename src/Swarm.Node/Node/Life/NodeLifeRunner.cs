@@ -68,7 +68,12 @@ internal sealed class NodeLifeRunner : IDisposable
         _agent = new AgentRunner(context, _manager, _address, _managers, Router, Step);
         _handover = new Handover(context, _manager, _agent);
         _managers.Found = _agent.AddManagers;
-        Load = new LoadMonitor(context.Dependencies.Mailboxes, () => Manager?.Consensus.OldestWriteAge ?? TimeSpan.Zero, context.Logger);
+        Load = new LoadMonitor(
+            context.Dependencies.Mailboxes,
+            context.Quiescence,
+            () => Manager?.Consensus.OldestWriteAge ?? TimeSpan.Zero,
+            context.Logger
+        );
         Client = new SwarmClient(Router.ControlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 

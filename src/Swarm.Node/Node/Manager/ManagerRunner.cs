@@ -118,6 +118,7 @@ internal sealed class ManagerRunner(
 
         StartedManager part = Create(bootstrap, disk, stopping);
         _part = part;
+        context.Quiescence.Attach(part.Manager.Writer, context.Current.NodeId);
         bool isSaving = false;
         try
         {
@@ -197,6 +198,7 @@ internal sealed class ManagerRunner(
             Dependencies.ManagerState.SaveProblem(problem);
         }
 
+        context.Quiescence.Detach();
         _part = null;
         _running = null;
         address.Forget();

@@ -41,8 +41,8 @@ public sealed class HostCostTests
         });
 
     [Fact]
-    public void IdleMinute_OneHost_OnlyRenewsItsLeaseAndItsSession() =>
-        AssertCosts(new(Kilobytes: 2_900, Messages: 0, Entries: 0, Timers: 290), hosts: 1, static world => world.RunFor(60));
+    public void IdleMinute_OneHost_Sleeps() =>
+        AssertCosts(new(Kilobytes: 500, Messages: 0, Entries: 0, Timers: 10), hosts: 1, static world => world.RunFor(60));
 
     [Fact]
     public void IdleMinute_ThreeHosts_WriteNothing() =>
