@@ -7,7 +7,9 @@ if (args is ["host", var name, .. var settings])
     CommandHost host = name switch
     {
         "swarm" => new SwarmJobHost(settings[0], settings[1], settings[2]),
-        "wolverine" => new WolverinePeer(settings[0]),
+        "swarm-single" => new SwarmJobHost(settings[0]),
+        "wolverine" or "wolverine-quorum" => new WolverinePeer(settings[0]),
+        "wolverine-single" => new WolverinePeer(settings[0], isSingleHost: true),
         "hangfire" => new HangfirePeer(settings[0]),
         "orleans" => new OrleansPeer(int.Parse(settings[0]), int.Parse(settings[1])),
         "akka" => new AkkaPeer(int.Parse(settings[0]), int.Parse(settings[1])),
@@ -24,12 +26,32 @@ if (args is ["small-orleans", var address, .. var rest])
     return 0;
 }
 
-string[] all = ["wolverine", "hangfire", "orleans", "akka"];
+if (args is ["small-jobs", var library, var folder, var port])
+{
+    await SmallJobApp.RunAsync(library, folder, int.Parse(port));
+    return 0;
+}
+
+if (args is ["footprint"])
+{
+    return await ProcessRun.RunAsync(FootprintScenario.RunAsync);
+}
+
+string[] all = ["wolverine", "wolverine-quorum", "hangfire", "orleans", "akka"];
+string[] quiet =
+[
+    "quiet-swarm",
+    "quiet-swarm-single",
+    "quiet-wolverine",
+    "quiet-wolverine-single",
+    "quiet-wolverine-quorum",
+    "quiet-hangfire",
+];
 var selected = new List<string>();
 var sizes = new Dictionary<string, int> { ["--keys"] = 10_000, ["--seconds"] = 3 };
 for (int i = 0; i < args.Length; i++)
 {
-    if (all.Contains(args[i]) || args[i] is "signalr-redis" or "signalr-swarm" or "quiet-swarm" or "quiet-wolverine" or "quiet-hangfire")
+    if (all.Contains(args[i]) || quiet.Contains(args[i]) || args[i] is "signalr-redis" or "signalr-swarm")
     {
         selected.Add(args[i]);
     }
@@ -59,9 +81,9 @@ foreach (string peer in selected.Count > 0 ? selected : [.. all])
         await (
             peer switch
             {
-                "wolverine" or "hangfire" => JobScenario.RunAsync(peer, round, stop.Token),
+                "wolverine" or "wolverine-quorum" or "hangfire" => JobScenario.RunAsync(peer, round, stop.Token),
                 "orleans" or "akka" => KeyScenario.RunAsync(peer, sizes["--keys"], stop.Token),
-                "quiet-swarm" or "quiet-wolverine" or "quiet-hangfire" => QuietScenario.RunAsync(peer["quiet-".Length..], stop.Token),
+                _ when quiet.Contains(peer) => QuietScenario.RunAsync(peer["quiet-".Length..], stop.Token),
                 _ => BackplaneScenario.RunAsync(peer, round, stop.Token),
             }
         );

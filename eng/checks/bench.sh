@@ -8,10 +8,12 @@
 #   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each)
 #   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
 #   peers [--keys N] [--seconds N] [PEER...]
-#                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
-#                             round of jobs). It installs PostgreSQL, and starts a temporary server
-#   quiet                     CPU time and disk writes of 50 single jobs per second, beside wolverine and hangfire with PostgreSQL. It counts all
-#                             processes of the machine, so stop other work
+#                             claims, and then the same work with wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
+#                             keys, 3 s for each round of jobs). It installs PostgreSQL, and starts temporary servers
+#   quiet [SETUP...]          CPU time, latency and disk writes at 50 single jobs per second. One host: swarm-single, wolverine-single. Three
+#                             hosts: swarm, wolverine, wolverine-quorum, hangfire (default: all, 135 s each). It counts all processes of the
+#                             machine, so stop other work
+#   footprint                 a jobs-only web application on Swarm, Hangfire with SQLite, and Orleans: startup, memory and idle CPU time
 #   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
 #                             server
 #   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time
@@ -134,7 +136,14 @@ bench_quiet() {
   need_postgresql || exit 1
   build_with_dotnet benchmarks/Peers
   calibrate 1
-  exec artifacts/bin/Peers/release/Peers quiet-{swarm,wolverine,hangfire}
+  [ $# -gt 0 ] || set -- swarm-single wolverine-single swarm wolverine wolverine-quorum hangfire
+  exec artifacts/bin/Peers/release/Peers "${@/#/quiet-}"
+}
+
+bench_footprint() {
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  exec artifacts/bin/Peers/release/Peers footprint
 }
 
 bench_backplanes() {

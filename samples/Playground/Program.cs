@@ -26,12 +26,12 @@ builder.Services.AddAuthorization().AddAuthentication().AddCookie(options => opt
 builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
     .UseDockerExecutor()
-    .AddJobQueue<Script, ScriptRunner>(queue =>
+    .AddJobQueue("default", queue =>
     {
         queue.Concurrency = 4;
-        queue.Limits.PerPartition = 1; // One script per user at a time.
-        queue.Retry.MaxRetries = 2;
-    });
+        queue.Limits.MaxConcurrencyPerPartition = 1; // One script per user at a time.
+    })
+    .AddJob<Script, ScriptRunner>(job => job.Retry.MaxRetries = 2);
 
 WebApplication app = builder.Build();
 app.UseFileServer();
@@ -58,12 +58,12 @@ api.AddEndpointFilter(
     }
 );
 
-api.MapPost("/runs", async (Script script, HttpContext http, JobQueues queues, ScriptRunner runner, CancellationToken stop) =>
+api.MapPost("/runs", async (Script script, HttpContext http, IJobClient jobs, ScriptRunner runner, CancellationToken stop) =>
 {
     string id = $"script-{Guid.NewGuid():N}";
-    await queues.EnqueueAndWaitAsync(script, new() { Id = id, Partition = UserOf(http) }, stop);
+    await jobs.EnqueueAndWaitAsync(script, new() { UniqueKey = id, Partition = UserOf(http) }, stop);
 
-    // The job has already run the script. Reusing its ID fetches the output, which may be too large for a job result.
+    // The job has already run the script. Reusing the run ID fetches the output, which may be too large for a job result.
     return Describe(await runner.RunOnceAsync(id, script, stop));
 });
 

@@ -19,7 +19,7 @@ internal sealed class ScriptRunner(SwarmClient swarm, SandboxBuilder container) 
 {
     // If the job is retried, even on another host, it attaches to the same run instead of starting a second one.
     public Task HandleAsync(Script job, JobAttempt attempt, CancellationToken cancellationToken) =>
-        RunOnceAsync(attempt.JobId, job, cancellationToken);
+        RunOnceAsync(attempt.UniqueKey, job, cancellationToken);
 
     public Task<RunResult> RunOnceAsync(string id, Script script, CancellationToken cancellationToken) =>
         swarm.RunAsync(

@@ -13,27 +13,30 @@ internal sealed record Charge(int Customer);
 internal sealed record EndBilling;
 
 /// <summary>Charges the customers of a tenant as a batch. It prints lines instead of calling a payment provider.</summary>
-internal sealed class Billing(IJobClient jobs, JobBatches batches) : IJobHandler<StartBilling>, IJobHandler<Charge>, IJobHandler<EndBilling>
+internal sealed class Billing(IJobClient jobs, IJobBatches batches)
+    : IJobHandler<StartBilling>,
+        IJobHandler<Charge>,
+        IJobHandler<EndBilling>
 {
     private const int Customers = 5;
 
-    // With these ids, a further attempt continues the same batch.
+    // The unique keys let a retry continue the same batch.
     public async Task HandleAsync(StartBilling job, JobAttempt attempt, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"billing {attempt.JobId}");
-        EnqueueResult batch = await batches.StartAsync(new EndBilling(), new() { Id = attempt.JobId }, cancellationToken);
+        Console.WriteLine($"billing {attempt.UniqueKey}");
+        JobBatch batch = await batches.StartAsync(new EndBilling(), new() { UniqueKey = attempt.UniqueKey }, cancellationToken);
         await jobs.EnqueueManyAsync(
             Enumerable.Range(1, Customers).Select(static customer => new Charge(customer)),
             charge =>
                 new()
                 {
-                    Id = $"{attempt.JobId}/{charge.Customer}",
+                    UniqueKey = $"{attempt.UniqueKey}/{charge.Customer}",
                     Partition = job.Tenant,
                     Batch = batch,
                 },
             cancellationToken
         );
-        await batches.CloseAsync(batch, cancellationToken);
+        await batch.CloseAsync(cancellationToken);
     }
 
     public Task HandleAsync(Charge job, JobAttempt attempt, CancellationToken cancellationToken) =>
@@ -41,7 +44,7 @@ internal sealed class Billing(IJobClient jobs, JobBatches batches) : IJobHandler
 
     public Task HandleAsync(EndBilling job, JobAttempt attempt, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"billed {attempt.JobId} {Customers - attempt.BatchResult!.Succeeded}");
+        Console.WriteLine($"billed {attempt.UniqueKey} {Customers - attempt.BatchResult!.Succeeded}");
         return Task.CompletedTask;
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.EntityFrameworkCore;
 using Swarm.EntityFrameworkCore;
+using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 
@@ -13,15 +14,15 @@ internal sealed class OrderDb(DbContextOptions<OrderDb> options, JobOutbox outbo
     /// <summary>Stores an order and its mail in one transaction, unless the order exists.</summary>
     public async Task<string> PlaceAsync(int order, CancellationToken stop)
     {
-        string id = $"mail-{order}";
+        string key = $"mail-{order}";
         if (await FindAsync<Order>([order], stop) is null)
         {
             Add(new Order(order));
-            await outbox.For(this).EnqueueAsync(new SendMail(order), new() { Id = id }, stop);
+            await outbox.For(this).EnqueueAsync(new SendMail(order), new() { UniqueKey = key }, stop);
             await SaveChangesAsync(stop);
         }
 
-        return id;
+        return JobId.Create(nameof(SendMail), key);
     }
 
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>

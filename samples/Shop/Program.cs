@@ -8,10 +8,12 @@ using Swarm.Samples.Shop;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 ISwarmBuilder swarm = builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
-    .AddJobQueue<SendMail, MailHandler>(queue => queue.Concurrency = 20)
-    .AddJobQueue<StartBilling, Billing>()
-    .AddJobQueue<Charge, Billing>(queue => queue.Limits.Rate = JobRate.PerSecond(20))
-    .AddJobQueue<EndBilling, Billing>()
+    .AddJobQueue("default", queue => queue.Concurrency = 20)
+    .AddJobQueue("payments", queue => queue.Limits.Rate = JobRate.PerSecond(20))
+    .AddJob<SendMail, MailHandler>()
+    .AddJob<StartBilling, Billing>()
+    .AddJob<Charge, Billing>(job => job.Queue = "payments")
+    .AddJob<EndBilling, Billing>()
     .AddKeyedWork<TenantSync>("tenant")
     .AddLocks();
 
@@ -51,9 +53,9 @@ if (app.Configuration.GetValue<bool>("HasOpenDashboard"))
 
 if (database is null)
 {
-    // The id makes the job idempotent, so a customer can repeat it on another host.
+    // The unique key makes the request idempotent, so a customer can retry it on another host.
     app.MapPost("/orders/{order}", async (int order, IJobClient jobs, CancellationToken stop) =>
-        (await jobs.EnqueueAsync(new SendMail(order), new() { Id = $"mail-{order}" }, stop)).Id
+        (await jobs.EnqueueAsync(new SendMail(order), new() { UniqueKey = $"mail-{order}" }, stop)).Id
     );
 }
 else
@@ -66,12 +68,13 @@ else
 }
 
 // Each tenant chooses the times of its billing.
-app.MapPut("/tenants/{name}/billing", (string name, string cron, JobSchedules schedules, CancellationToken stop) =>
+app.MapPut("/tenants/{name}/billing", (string name, string cron, IJobSchedules schedules, CancellationToken stop) =>
     schedules.SetAsync($"billing/{name}", cron, new StartBilling(name), cancellationToken: stop)
 );
-app.MapDelete("/tenants/{name}/billing", (string name, JobSchedules schedules, CancellationToken stop) =>
-    schedules.RemoveAsync($"billing/{name}", stop)
-);
+app.MapDelete("/tenants/{name}/billing", async (string name, IJobSchedules schedules, CancellationToken stop) =>
+{
+    await schedules.RemoveAsync($"billing/{name}", stop);
+});
 
 // The lock prevents that two imports mix their lists.
 app.MapPut("/tenants", async (string[] names, IKeySet<TenantSync> tenants, IClusterLocks locks, CancellationToken stop) =>

@@ -92,9 +92,9 @@ public sealed class WorkDocumentTests : IDisposable
 
     [Theory]
     [Level(TestLevel.Smoke)]
-    [InlineData("docs/guides/job-queue.md", "AddJobQueue<SendMail, MailHandler>", "sent the mail of order 7")]
-    [InlineData("docs/guides/job-limits.md", "AddJobQueue<Sync, SyncHandler>", "the small tenant has not waited")]
-    [InlineData("docs/guides/job-batches.md", "AddJobQueue<Resize, AlbumHandler>", "publishes 2 pictures, 0 have failed\nannounces summer")]
+    [InlineData("docs/guides/job-queue.md", "AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
+    [InlineData("docs/guides/job-limits.md", "AddJob<Sync, SyncHandler>", "the small tenant has not waited")]
+    [InlineData("docs/guides/job-batches.md", "AddJob<Resize, AlbumHandler>", "publishes 2 pictures, 0 have failed\nannounces summer")]
     [InlineData("docs/guides/job-middleware.md", "AddJobMiddleware<TenantMiddleware>", "creates the report of acme")]
     [InlineData("docs/guides/schedules.md", "AddJob<Digest, DigestHandler>", "sends the digest of acme")]
     [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
@@ -193,6 +193,49 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task HangfirePort_Enqueues_CancelsById_AndShowsTheLastRun()
+    {
+        const string Run = """
+            app.Urls.Add("http://127.0.0.1:0");
+            await app.StartAsync();
+            using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
+            static string Text(HttpResponseMessage response) =>
+                new StreamReader(response.EnsureSuccessStatusCode().Content.ReadAsStream()).ReadToEnd();
+            var results = app.Services.GetRequiredService<IJobManager>();
+            await results.WaitAsync(Text(await http.PostAsync("/mail/7", null)));
+            Console.WriteLine(Text(await http.DeleteAsync("/jobs/" + Text(await http.PostAsync("/mail/8?minutes=60", null)))));
+            Console.WriteLine(Text(await http.DeleteAsync("/jobs/1234")));
+            await results.WaitAsync(Text(await http.PostAsync("/schedules/cleanup", null)));
+            Console.WriteLine(await http.GetStringAsync("/schedules"));
+            await http.GetStringAsync("/swarm/");
+            await app.StopAsync();
+            """;
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/move-from-hangfire.md",
+            "CronDialect.Hangfire",
+            ("CreateBuilder(args)", $"CreateBuilder([.. args, \"--environment=Development\", \"--Swarm:StateDirectory={_home}/node\"])"),
+            ("await app.RunAsync();", Run)
+        );
+
+        Assert.Matches("^confirmed order 7\nChanged\nNotFound\n.*cleanup.*Succeeded", printed);
+    }
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task QuartzPort_SetsAndTriggersASchedule()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/move-from-hangfire.md",
+            "CronDialect.Quartz",
+            ("Builder(args)", $"Builder([.. args, \"--Swarm:StateDirectory={_home}/node\"])"),
+            ("await host.WaitForShutdownAsync();", StopAfter("synced"))
+        );
+
+        Assert.StartsWith("synced news for sync/news", printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task KeyedWork_AfterARestart_ContinuesAtItsCheckpoint()
     {
         Task<string> RunAsync(string until) =>
@@ -260,17 +303,17 @@ public sealed class WorkDocumentTests : IDisposable
         // The first relay cannot write, so it ends after its first request.
         string program = $$"""
             var builder = Host.CreateApplicationBuilder();
-            builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJobQueue<SendMail, Handler>();
+            builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJob<SendMail, Handler>();
             using IHost host = builder.Build();
             await host.StartAsync();
-            var queue = host.Services.GetRequiredService<JobQueues>().GetQueue<SendMail>();
-            await queue.PauseAsync();
+            var manager = host.Services.GetRequiredService<IJobManager>();
+            await manager.PauseKindAsync("sendmail");
             foreach (string mode in new[] { "ReadOnly", "ReadWrite" })
             {
                 using var orders = new Microsoft.Data.Sqlite.SqliteConnection("{{database.ConnectionString}};Mode=" + mode);
                 orders.Open();
                 await RelayAsync(orders, host.Services.GetRequiredService<IJobClient>(), default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                Console.WriteLine(string.Join(' ', (await queue.ListAsync()).Select(r => r.Id)));
+                Console.WriteLine(string.Join(' ', (await manager.ListAsync()).Select(r => r.UniqueKey)));
             }
 
             await host.StopAsync();

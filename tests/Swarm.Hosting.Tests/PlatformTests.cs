@@ -92,13 +92,13 @@ public sealed class PlatformTests : IDisposable
             );
             await WaitAsync("the work runs", () => _running.Count<Mailer>() == 3 && _running.Count<Billing>() == 1);
 
-            JobQueues queues = third.Services.GetRequiredService<JobQueues>();
+            IJobClient jobs = third.Services.GetRequiredService<IJobClient>();
             Assert.Equal(
                 "sent 7",
-                (await queues.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text
+                (await jobs.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text
             );
             int reports = _running.Reports;
-            await third.Services.GetRequiredService<JobSchedules>().TriggerAsync("report", Cancel);
+            await third.Services.GetRequiredService<IJobSchedules>().TriggerAsync("report", Cancel);
             await WaitAsync("the report has run", () => _running.Reports > reports);
             await using (await second.Services.GetRequiredService<IClusterLocks>().AcquireAsync("import", Cancel))
             {
@@ -130,7 +130,7 @@ public sealed class PlatformTests : IDisposable
             .AddReplicated<Mailer>("mailer", replicas: 3)
             .AddLeaderOnly<Billing>()
             .AddSchedule<Report>("report", cron: "30 3 * * *", new() { TimeZone = "Europe/Vienna" })
-            .AddJobQueue<Mail, MailHandler>()
+            .AddJob<Mail, MailHandler>()
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
         return builder.Build();
@@ -176,9 +176,9 @@ public sealed class PlatformTests : IDisposable
 
     private sealed class Tenant(Running running) : Work(running);
 
-    private sealed class Report(Running running) : IJobHandler<EmptyJob>
+    private sealed class Report(Running running) : IJobHandler
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken)
         {
             running.AddReport();
             return Task.CompletedTask;

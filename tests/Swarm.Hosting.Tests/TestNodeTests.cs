@@ -30,10 +30,8 @@ public sealed class TestNodeTests
 
                         Assert.True(shop.Get<SwarmNode>().Status.IsReady);
                         Assert.Equal("Healthy", await http.GetStringAsync(new Uri("/health", UriKind.Relative)));
-                        Assert.Equal(
-                            $"mail {number}",
-                            (await shop.Queues.EnqueueAndWaitAsync(new Mail(number), new() { Id = "same" }).WaitAsync(TestLimits.Hang)).Text
-                        );
+                        Task<JobResult> mail = shop.Jobs.EnqueueAndWaitAsync(new Mail(number), new() { UniqueKey = "same" });
+                        Assert.Equal($"mail {number}", (await mail.WaitAsync(TestLimits.Hang)).Text);
                     })
                 )
         );
@@ -42,12 +40,12 @@ public sealed class TestNodeTests
     public async Task Delay_EndsExactlyByTheFakeClock()
     {
         await using var shop = new Shop();
-        await shop.Jobs.EnqueueAsync(new Mail(1), new() { Id = "late", Delay = Day });
-        await shop.Jobs.EnqueueAsync(new Mail(2), new() { Id = "early", Delay = Day - TimeSpan.FromMilliseconds(1) });
+        await shop.Jobs.EnqueueAsync(new Mail(1), new() { UniqueKey = "late", Delay = Day });
+        await shop.Jobs.EnqueueAsync(new Mail(2), new() { UniqueKey = "early", Delay = Day - TimeSpan.FromMilliseconds(1) });
 
         shop.Clock.Advance(Day - TimeSpan.FromMilliseconds(1));
-        await shop.Queues.GetQueue<Mail>().WaitAsync("early").WaitAsync(TestLimits.Hang);
-        Assert.Equal(JobState.Waiting, (await shop.Queues.GetQueue<Mail>().FindAsync("late"))!.State);
+        await shop.Manager.WaitAsync("mail:early").WaitAsync(TestLimits.Hang);
+        Assert.Equal(JobState.Waiting, (await shop.Manager.FindAsync("mail:late"))!.State);
 
         shop.Clock.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal(["mail 2", "mail 1"], [await shop.NextAsync(), await shop.NextAsync()]);
@@ -57,8 +55,8 @@ public sealed class TestNodeTests
     public async Task Retry_RunsAfterTheClockAdvances()
     {
         await using var shop = new Shop();
-        await shop.Jobs.EnqueueAsync(new Mail(1, Failures: 1), new() { Id = "a" });
-        await Eventually.TrueAsync("the attempt fails", async () => await shop.Queues.GetQueue<Mail>().FindAsync("a") is { Failures: 1 });
+        await shop.Jobs.EnqueueAsync(new Mail(1, Failures: 1), new() { UniqueKey = "a" });
+        await Eventually.TrueAsync("the attempt fails", async () => await shop.Manager.FindAsync("mail:a") is { Failures: 1 });
 
         shop.Clock.Advance(Day);
 
@@ -88,7 +86,7 @@ public sealed class TestNodeTests
         for (int day = 1; day <= 3; day++)
         {
             shop.Clock.SetUtcNow(new DateTimeOffset(2000, 1, day, 3, 30, 0, TimeSpan.Zero));
-            await shop.Queues.GetQueue("report").WaitAsync($"2000-01-0{day}T03:30Z").WaitAsync(TestLimits.Hang);
+            await shop.Manager.WaitAsync($"report:2000-01-0{day}T03:30Z").WaitAsync(TestLimits.Hang);
             Assert.Equal("report", await shop.NextAsync());
         }
     }
@@ -144,7 +142,7 @@ public sealed class TestNodeTests
 
         public IJobClient Jobs => Get<IJobClient>();
 
-        public JobQueues Queues => Get<JobQueues>();
+        public IJobManager Manager => Get<IJobManager>();
 
         public T Get<T>()
             where T : notnull => Services.GetRequiredService<T>();
@@ -171,7 +169,7 @@ public sealed class TestNodeTests
                     node.Secret = PeersTests.Secret;
                 })
                 .AddSharedDataProtection()
-                .AddJobQueue<Mail, MailHandler>(static queue => queue.Retry.Delay = TimeSpan.FromHours(1))
+                .AddJob<Mail, MailHandler>(static job => job.Retry.Delay = TimeSpan.FromHours(1))
                 .AddKeyedWork<Tenant>("tenant")
                 .AddLocks();
             if (HasSchedule)
@@ -197,9 +195,9 @@ public sealed class TestNodeTests
         public Task StopAsync(CancellationToken cancellationToken) => events.WriteAsync("tenant stops", CancellationToken.None).AsTask();
     }
 
-    private sealed class Report(ChannelWriter<string> events) : IJobHandler<EmptyJob>
+    private sealed class Report(ChannelWriter<string> events) : IJobHandler
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken) =>
             events.WriteAsync("report", cancellationToken).AsTask();
     }
 }

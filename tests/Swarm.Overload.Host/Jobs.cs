@@ -14,7 +14,7 @@ internal sealed class QuickHandler(Recorder recorder, KnobFile knobs, ILogger<Qu
 {
     public Task HandleAsync(QuickJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"quick/{job.Call ?? attempt.JobId}", attempt.FencingToken, job.Position, job.Group),
+            new($"quick/{job.Call ?? attempt.UniqueKey}", attempt.FencingToken, job.Position, job.Group),
             async () =>
             {
                 logger.LogInformation("handles {Id}", attempt.JobId);
@@ -32,7 +32,7 @@ internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessJob
 {
     public Task HandleAsync(EndlessJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"endless/{attempt.JobId}", attempt.FencingToken),
+            new($"endless/{attempt.UniqueKey}", attempt.FencingToken),
             () => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken),
             cancellationToken
         );
@@ -43,7 +43,7 @@ internal sealed class BlockingHandler(Recorder recorder) : IJobHandler<BlockingJ
 {
     public Task HandleAsync(BlockingJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"blocking/{attempt.JobId}", attempt.FencingToken),
+            new($"blocking/{attempt.UniqueKey}", attempt.FencingToken),
             () =>
             {
                 Blocker.BlockFor(job.Mode, job.Milliseconds, cancellationToken);

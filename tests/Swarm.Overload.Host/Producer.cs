@@ -15,8 +15,8 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
     /// <summary>Enqueues a request, and repeats the call until the cluster acknowledges it.</summary>
     public async Task EnqueueAsync<TRequest>(string kind, TRequest request, string? group, CancellationToken token)
     {
-        var options = new EnqueueOptions { Id = NextId(), Group = group };
-        while (!await TryEnqueueAsync($"{kind}/{options.Id}", request, options))
+        var options = new EnqueueOptions { UniqueKey = NextId(), Group = group };
+        while (!await TryEnqueueAsync($"{kind}/{options.UniqueKey}", request, options))
         {
             await Task.Delay(Pause, TimeProvider.System, token);
         }
@@ -37,7 +37,8 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
             if (knobs.Current.IsProducing)
             {
                 string call = NextId();
-                _ = TryEnqueueAsync($"quick/{call}", new QuickJob("", 0, call), new() { Id = knobs.Current.OmitsIds ? null : call });
+                var options = new EnqueueOptions { UniqueKey = knobs.Current.OmitsIds ? null : call };
+                _ = TryEnqueueAsync($"quick/{call}", new QuickJob("", 0, call), options);
             }
         }
     }

@@ -23,12 +23,18 @@ knobs.Read();
 builder.Logging.ClearProviders().AddProvider(new EventLoggerProvider(recorder, knobs)).AddFilter("Microsoft", LogLevel.Warning);
 builder.Services.AddSingleton(recorder).AddSingleton(knobs).AddSingleton<HostMonitor>().AddSingleton<Producer>();
 builder.Services.AddHealthChecks().AddSwarmNode();
+
+// Separate queues keep endless and blocking jobs from starving the quick ones, whose progress the tests check.
 builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
-    .AddJobQueue<QuickJob, QuickHandler>()
-    .AddJobQueue<EndlessJob, EndlessHandler>()
-    .AddJobQueue<BlockingJob, BlockingHandler>()
-    .AddJobQueue<TrialJob, TrialHandler>()
+    .AddJobQueue("quick")
+    .AddJob<QuickJob, QuickHandler>(static job => job.Queue = "quick")
+    .AddJobQueue("endless")
+    .AddJob<EndlessJob, EndlessHandler>(static job => job.Queue = "endless")
+    .AddJobQueue("blocking")
+    .AddJob<BlockingJob, BlockingHandler>(static job => job.Queue = "blocking")
+    .AddJobQueue("trial")
+    .AddJob<TrialJob, TrialHandler>(static job => job.Queue = "trial")
     .AddKeyedWork<KeyWorker>("key")
     .AddLeaderOnly<LeaderWork>()
     .AddLocks()

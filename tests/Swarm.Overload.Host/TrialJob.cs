@@ -15,9 +15,7 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
     {
         app.MapPost("/trial", EnqueueAsync);
         app.MapPost("/trial/rewrite", RewriteAsync);
-        app.MapGet("/trial", async (JobState state, JobQueues queues) =>
-            (await queues.GetQueue<TrialJob>().ListAsync(new() { State = state, Limit = int.MaxValue })).Count
-        );
+        app.MapGet("/trial", async (JobState state, IJobManager jobs) => (await ListAsync(jobs, state)).Count);
     }
 
     public async Task HandleAsync(TrialJob job, JobAttempt attempt, CancellationToken cancellationToken)
@@ -45,7 +43,9 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
         {
             foreach (int[] batch in Enumerable.Range(0, count).Chunk(Batch))
             {
-                await Task.WhenAll(batch.Select(i => jobs.EnqueueAsync(job, new() { Id = $"{crashes}-{i}", Delay = delay ?? default })));
+                await Task.WhenAll(
+                    batch.Select(i => jobs.EnqueueAsync(job, new() { UniqueKey = $"{crashes}-{i}", Delay = delay ?? default }))
+                );
             }
 
             return "";
@@ -57,16 +57,15 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
     }
 
     // Writes each waiting job again, so the log gets as large as the queue.
-    private static async Task RewriteAsync(JobQueues queues)
+    private static async Task RewriteAsync(IJobManager jobs)
     {
-        await queues.GetQueue<TrialJob>().PauseAsync();
-        foreach (
-            JobInfo[] batch in (
-                await queues.GetQueue<TrialJob>().ListAsync(new() { State = JobState.Waiting, Limit = int.MaxValue })
-            ).Chunk(Batch)
-        )
+        await jobs.PauseKindAsync(nameof(TrialJob));
+        foreach (JobInfo[] batch in (await ListAsync(jobs, JobState.Waiting)).Chunk(Batch))
         {
-            await Task.WhenAll(batch.Select(job => queues.GetQueue<TrialJob>().RetryAsync(job.Id)));
+            await Task.WhenAll(batch.Select(job => jobs.RetryAsync(job.Id)));
         }
     }
+
+    private static Task<IReadOnlyList<JobInfo>> ListAsync(IJobManager jobs, JobState state) =>
+        jobs.ListAsync(new() { Kind = nameof(TrialJob), State = state, Limit = int.MaxValue });
 }

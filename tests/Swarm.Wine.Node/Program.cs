@@ -50,9 +50,9 @@ internal sealed class Billing : BackgroundService
     }
 }
 
-internal sealed class Report : IJobHandler<EmptyJob>
+internal sealed class Report : IJobHandler
 {
-    public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+    public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken)
     {
         Console.WriteLine("report runs");
         return Task.CompletedTask;

@@ -19,9 +19,9 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
 
     private IJobClient Jobs => Services.GetRequiredService<IJobClient>();
 
-    private JobQueues Queues => Services.GetRequiredService<JobQueues>();
+    private IJobManager Manager => Services.GetRequiredService<IJobManager>();
 
-    private JobSchedules Schedules => Services.GetRequiredService<JobSchedules>();
+    private IJobSchedules Schedules => Services.GetRequiredService<IJobSchedules>();
 
     private IKeySet<Tenant> Tenants => Services.GetRequiredService<IKeySet<Tenant>>();
 
@@ -31,7 +31,8 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
 
     protected override void Configure(HostApplicationBuilder builder) =>
         AddNode(builder)
-            .AddJobQueue<ApiCall, ApiCallHandler>(static queue => queue.Limits.Rate = JobRate.PerSecond(LimitedApi.CallsPerSecond))
+            .AddJobQueue("api", static queue => queue.Limits.Rate = JobRate.PerSecond(LimitedApi.CallsPerSecond))
+            .AddJob<ApiCall, ApiCallHandler>(static job => job.Queue = "api")
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
 
@@ -41,10 +42,10 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
         {
             case "probe-and-wait":
                 // All processes of a machine have the same monotonic clock.
-                await Queues.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
+                await Jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "probe-partition":
-                await Queues.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()), new() { Partition = "small" });
+                await Jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()), new() { Partition = "small" });
                 return 0;
             case "fill":
                 foreach (Mail[] mails in Enumerable.Repeat(new Mail(Sent: 0), count).Chunk(100_000))
@@ -65,7 +66,7 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
             case "schedules":
                 return await SetSchedulesAsync(count);
             case "pause":
-                await (count == 1 ? Queues.GetQueue<Mail>().PauseAsync() : Queues.GetQueue<Mail>().ResumeAsync());
+                await (count == 1 ? Manager.PauseKindAsync("mail") : Manager.ResumeKindAsync("mail"));
                 return 0;
             case "keys":
                 await Tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"tenant-{i}.example.com"));

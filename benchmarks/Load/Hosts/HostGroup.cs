@@ -13,9 +13,9 @@ internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposab
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>Starts the first host, which creates the tables or the cluster, and then the others. Or all at once.</summary>
-    public async Task StartAsync(Func<int, string[]> settings, bool together = false)
+    public async Task StartAsync(Func<int, string[]> settings, bool together = false, int size = Size)
     {
-        for (int i = 0; i < Size; i++)
+        for (int i = 0; i < size; i++)
         {
             Add(settings(i));
             await (together ? Task.CompletedTask : CallAsync(0, "started"));

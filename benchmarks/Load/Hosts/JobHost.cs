@@ -13,6 +13,7 @@ internal abstract class JobHost : CommandHost
     private static readonly ConcurrentQueue<double> Latencies = new();
     private static int _handled;
     private int _callers;
+    private int _hosts = HostGroup.Size;
 
     public static void Record(Mail request)
     {
@@ -36,6 +37,9 @@ internal abstract class JobHost : CommandHost
             case "callers":
                 _callers = count;
                 return 0;
+            case "hosts":
+                _hosts = count;
+                return 0;
             case "enqueue":
                 await Task.WhenAll(Enumerable.Range(0, _callers).Select(_ => EnqueueAsync(count, static () => new Mail(Sent: 0))));
                 return 0;
@@ -44,8 +48,8 @@ internal abstract class JobHost : CommandHost
                 await EnqueueAsync(1, static () => new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "trickle":
-                await TrickleAsync(TimeSpan.FromSeconds(count));
-                return 0;
+                Latencies.Clear();
+                return await TrickleAsync(TimeSpan.FromSeconds(count));
             case "handled":
                 return _handled;
             case "latency":
@@ -57,19 +61,20 @@ internal abstract class JobHost : CommandHost
         }
     }
 
-    // Callers do not wait for each other, and the hosts do not call at the same moment.
-    private async Task TrickleAsync(TimeSpan duration)
+    // Callers do not wait for each other, and the hosts do not call at the same moment. Returns the number of jobs.
+    private async Task<int> TrickleAsync(TimeSpan duration)
     {
-        TimeSpan interval = TimeSpan.FromSeconds(HostGroup.Size) / TrickleJobsPerSecond;
+        TimeSpan interval = TimeSpan.FromSeconds(_hosts) / TrickleJobsPerSecond;
         var calls = new List<Task>();
         var time = Stopwatch.StartNew();
         while (calls.Count * interval < duration)
         {
             TimeSpan left = ((calls.Count + Random.Shared.NextDouble()) * interval) - time.Elapsed;
             await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero);
-            calls.Add(EnqueueAsync(1, static () => new Mail(Sent: 0)));
+            calls.Add(EnqueueAsync(1, static () => new Mail(Stopwatch.GetTimestamp())));
         }
 
         await Task.WhenAll(calls);
+        return calls.Count;
     }
 }

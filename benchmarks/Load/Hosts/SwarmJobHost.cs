@@ -6,8 +6,8 @@ using Swarm.Runtime;
 
 namespace Load.Hosts;
 
-/// <summary>Swarm with one queue. Each process is a manager.</summary>
-internal class SwarmJobHost(string directory, string address, string peers) : JobHost
+/// <summary>Swarm with one queue. Each process is a manager. Without peers, it is a single host with default node options.</summary>
+internal class SwarmJobHost(string directory, string? address = null, string? peers = null) : JobHost
 {
     protected override void Configure(HostApplicationBuilder builder) => AddNode(builder);
 
@@ -16,16 +16,16 @@ internal class SwarmJobHost(string directory, string address, string peers) : Jo
             .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = directory;
-                node.Hostname = Path.GetFileName(directory);
-                node.Addresses.Listen = address;
-                node.Peers = peers.Split(',');
-                node.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
+                if (address is not null && peers is not null)
+                {
+                    node.Hostname = Path.GetFileName(directory);
+                    node.Addresses.Listen = address;
+                    node.Peers = peers.Split(',');
+                    node.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
+                }
             })
-            .AddJobQueue<Mail, Handler>(static queue =>
-            {
-                queue.Concurrency = 100;
-                queue.MaxJobs = 5_000_000;
-            });
+            .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 100)
+            .AddJob<Mail, Handler>(static job => job.MaxJobs = 5_000_000);
 
     protected override async Task EnqueueAsync(int requests, Func<Mail> create)
     {

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Peers;
 
-/// <summary>Measures a queue on three processes and one PostgreSQL server.</summary>
+/// <summary>Measures a queue on three processes and PostgreSQL.</summary>
 internal static class JobScenario
 {
     private const int Callers = 64;
@@ -15,7 +15,7 @@ internal static class JobScenario
 
     public static async Task RunAsync(string peer, TimeSpan roundTime, CancellationToken stop)
     {
-        using var database = new PrivatePostgres();
+        using var database = new PrivatePostgres(isReplicated: peer == "wolverine-quorum");
         string connection = database.Start();
         using var hosts = new HostGroup(peer, stop);
         await hosts.StartAsync(_ => [connection]);
@@ -45,6 +45,7 @@ internal static class JobScenario
             requestsOfCaller = (int)Math.Ceiling(rates[^1] * roundTime.TotalSeconds / Callers);
         }
 
+        database.VerifyReplication();
         string all = string.Join("; ", rates.Select(static rate => $"{rate:N0}"));
         Console.WriteLine(
             $"| {peer} | empty jobs per second, {Callers} callers | {rates[WarmUpRounds..].Median():N0} (all rounds: {all}) |"

@@ -8,25 +8,30 @@ internal static class QuietScenario
 {
     private const int JobsPerSecond = JobHost.TrickleJobsPerSecond;
     private const int FirstSeconds = 60;
-    private const int Seconds = 15;
+    private const int RoundSeconds = 10;
+    private const int IdleSeconds = 15;
+    private const int Rounds = 3;
 
     public static async Task RunAsync(string peer, CancellationToken stop)
     {
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("quiet-");
+        DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, $"quiet-{Guid.NewGuid():N}"));
         try
         {
-            using PrivatePostgres? database = peer == "swarm" ? null : new();
+            using PrivatePostgres? database = peer is "swarm" or "swarm-single" ? null : new(isReplicated: peer == "wolverine-quorum");
             string? connection = database?.Start();
-            string[] addresses = Loopback.FindAddresses(HostGroup.Size);
+            int size = peer is "swarm-single" or "wolverine-single" ? 1 : HostGroup.Size;
+            string[] addresses = Loopback.FindAddresses(size);
             using var hosts = new HostGroup(peer, stop);
             await hosts.StartAsync(
                 i =>
                     connection is null
                         ? [Path.Combine(folder.FullName, $"host-{i}"), addresses[i], string.Join(',', addresses)]
                         : [connection],
-                together: connection is null
+                together: connection is null,
+                size
             );
-            await MeasureAsync(peer, hosts, stop);
+            await hosts.CallAllAsync("hosts", size);
+            await MeasureAsync(peer, hosts, database, stop);
         }
         finally
         {
@@ -34,25 +39,46 @@ internal static class QuietScenario
         }
     }
 
-    private static async Task MeasureAsync(string peer, HostGroup hosts, CancellationToken stop)
+    private static async Task MeasureAsync(string peer, HostGroup hosts, PrivatePostgres? database, CancellationToken stop)
     {
-        await hosts.CallAllAsync("probe");
-        await hosts.WaitAsync("handled", HostGroup.Size);
-        Usage first = await Usage.MeasureAsync(() => hosts.CallAllAsync("trickle", FirstSeconds));
+        int sent = (await hosts.CallAllAsync("probe")).Length;
+        await hosts.WaitAsync("handled", sent);
+        Usage first = await TrickleAsync(FirstSeconds);
 
         // The JIT compiler has not finished after one minute.
-        await hosts.CallAllAsync("trickle", FirstSeconds / 2);
-        Usage warm = await Usage.MeasureAsync(() => hosts.CallAllAsync("trickle", Seconds));
-        Usage idle = await Usage.MeasureAsync(() => Task.Delay(TimeSpan.FromSeconds(Seconds), stop));
+        await TrickleAsync(FirstSeconds / 2);
+        var warm = new List<Usage>();
+        var latencies = new List<double>();
+        for (int round = 0; round < Rounds; round++)
+        {
+            warm.Add(await TrickleAsync(RoundSeconds));
+            latencies.Add((await hosts.CallAllAsync("latency")).Median());
+        }
 
-        Console.WriteLine(
-            $"| {peer} | CPU time of a job, above the idle cost | {(warm.CpuMs - idle.CpuMs) / JobsPerSecond:0.0} ms "
-                + $"(first minute: {(first.CpuMs - idle.CpuMs) / JobsPerSecond:0.0} ms) |"
-        );
-        Console.WriteLine(
-            $"| {peer} | written for a job, by all processes | {warm.Kibibytes / JobsPerSecond:0.0} KiB in {warm.Writes / JobsPerSecond:0.0} writes |"
-        );
-        Console.WriteLine($"| {peer} | idle, all processes | {idle.CpuMs / 10:0.0} % of a CPU |");
+        Usage idle = await Usage.MeasureAsync(() => Task.Delay(TimeSpan.FromSeconds(IdleSeconds), stop));
+        database?.VerifyReplication();
+
+        Print("CPU time per job, ms", [.. warm.Select(static usage => usage.CpuMs / JobsPerSecond)]);
+        Print("the same above the idle cost, ms", [.. warm.Select(usage => (usage.CpuMs - idle.CpuMs) / JobsPerSecond)]);
+        Print("the same in the first minute, ms", [(first.CpuMs - idle.CpuMs) / JobsPerSecond]);
+        Print("from enqueue to start, ms", [.. latencies]);
+        Print("written per job, KiB", [.. warm.Select(static usage => usage.Kibibytes / JobsPerSecond)]);
+        Print("disk writes per job", [.. warm.Select(static usage => usage.Writes / JobsPerSecond)]);
+        Print("idle, % of a CPU", [idle.CpuMs / 10]);
+
+        async Task<Usage> TrickleAsync(int seconds)
+        {
+            Usage measured = await Usage.MeasureAsync(async () => sent += (int)(await hosts.CallAllAsync("trickle", seconds)).Sum());
+            await hosts.WaitAsync("handled", sent);
+            return measured;
+        }
+
+        void Print(string work, double[] values)
+        {
+            string all = string.Join("; ", values.Select(static value => $"{value:0.00}"));
+            string result = values.Length == 1 ? all : $"{values.Median():0.00} (all rounds: {all})";
+            Console.WriteLine($"| {peer} | {work} | {result} |");
+        }
     }
 
     /// <summary>What all processes and disks have done, in total or in each second.</summary>

@@ -7,12 +7,13 @@ using Wolverine.Postgresql;
 namespace Peers;
 
 /// <summary>Wolverine with a durable local queue: PostgreSQL stores each request, and the process of the caller runs it.</summary>
-internal sealed class WolverinePeer(string connection) : JobHost
+internal sealed class WolverinePeer(string connection, bool isSingleHost = false) : JobHost
 {
     protected override void Configure(HostApplicationBuilder builder) =>
         builder.UseWolverine(options =>
         {
             options.ApplicationAssembly = typeof(MailHandler).Assembly;
+            options.Durability.Mode = isSingleHost ? DurabilityMode.Solo : DurabilityMode.Balanced;
             options.UseRuntimeCompilation();
             options.PersistMessagesWithPostgresql(connection, "wolverine");
             options.PublishMessage<Mail>().ToLocalQueue("mail").UseDurableInbox().MaximumParallelMessages(100);

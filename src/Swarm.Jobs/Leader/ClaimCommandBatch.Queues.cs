@@ -9,6 +9,11 @@ namespace Swarm.Jobs;
 // The commands that span job kinds: pausing a queue, and everything that follows a rename.
 internal sealed partial class ClaimCommandBatch
 {
+    // Callers can compute an id from any name of a kind. A host's report always has the stored name.
+    private static bool AcceptsAnyName(Action action) =>
+        action is Action.Get or Action.Watch or Action.Cancel or Action.Retry or Action.Delete or Action.DeleteIfFailed
+            or Action.GetBatch or Action.CancelBatch or Action.CloseBatch;
+
     private ClaimResult SetQueuePaused(ClaimCommand command)
     {
         ClaimErrors.Require(
@@ -65,7 +70,7 @@ internal sealed partial class ClaimCommandBatch
     // A unique key holds across all names of a kind. Old hosts still enqueue under the former name during a rollout.
     private ClaimResult AddJobUnderAnyName(ClaimCommand command, Claim? stored)
     {
-        if (stored is not null || FindUnderOtherName(command) is not { } existing)
+        if (stored is not null || FindUnderOtherName(command.Work, command.Key) is not { } existing)
         {
             return AddJob(command, stored);
         }
@@ -74,6 +79,8 @@ internal sealed partial class ClaimCommandBatch
         {
             return AddJob(command.WithWork(existing.Work), existing).WithWork(existing.Work);
         }
+
+        ClaimErrors.Require(command.Enqueue.After != ClaimIds.Of(existing), "a job cannot follow itself");
 
         // A replacement for a completed job gets the caller's name, so that the former name drains even if the key is reused forever.
         ClaimResult result = AddJob(command, existing);
@@ -86,18 +93,32 @@ internal sealed partial class ClaimCommandBatch
         return result;
     }
 
-    private Claim? FindUnderOtherName(ClaimCommand command)
+    private ClaimCommand ResolveLinks(ClaimCommand command)
     {
-        WorkStatus? kind = FindWork(command.Work);
-        kind = kind is { RenamedTo.Length: > 0 } ? FindWork(kind.RenamedTo) : kind;
-        if (kind is not { FormerWork.Count: > 0 })
+        ClaimCommand.Types.Enqueue sent = command.Enqueue;
+        if (sent.After.Length + sent.Batch.Length == 0)
         {
-            return null;
+            return command;
         }
 
-        foreach (string name in kind.FormerWork.Prepend(kind.Work))
+        ClaimCommand resolved = command.Clone();
+        resolved.Enqueue.After = ResolveId(sent.After);
+        resolved.Enqueue.Batch = ResolveId(sent.Batch);
+        return resolved;
+    }
+
+    private string ResolveId(string id) =>
+        id.Split('/', 3) is [var prefix, var kind, var key]
+        && FindUnderOtherName($"{prefix}/{kind}", key) is { } job
+        && claims.Find(id) is null
+            ? ClaimIds.Of(job)
+            : id;
+
+    private Claim? FindUnderOtherName(string work, string key)
+    {
+        foreach (string name in KindDeclarations.GetOtherNames(work, FindWork))
         {
-            if (claims.Find(ClaimIds.Of(name, command.Key)) is { } job && FindWork(name) is not null)
+            if (claims.Find(ClaimIds.Of(name, key)) is { } job)
             {
                 return job;
             }

@@ -125,13 +125,19 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         }
 
         Claim? stored = claims.Find(ClaimIds.Of(command));
+        if (stored is null && rules.IsJob && AcceptsAnyName(action) && FindUnderOtherName(command.Work, command.Key) is { } renamed)
+        {
+            stored = renamed;
+            command = command.WithWork(renamed.Work);
+        }
+
         ClaimResult outcome = rules.IsJob ? GetOutcome(action, stored) : Success;
         switch (action)
         {
             case Action.Get or Action.Watch:
                 return new ClaimResult { Claim = stored is null ? null : Read(stored) };
             case Action.Enqueue:
-                return AddJobUnderAnyName(command, stored);
+                return AddJobUnderAnyName(ResolveLinks(command), stored);
             case Action.AddKey or Action.AcquireLock:
                 return Add(command, stored, rules);
             case Action.Cancel:
@@ -202,6 +208,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             || command.Enqueue
                 is { UniqueUntil: >= ClaimCommand.Types.Uniqueness.Started }
                     or { ReplacesWaiting: true }
+                    or { IsAwaited: true }
                     or { WaitsForBatch: true }
                     or { Batch.Length: > 0 }
             || ClaimIds.GetKind(command.Work) != WorkKind.Job
@@ -209,7 +216,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "this client may only enqueue jobs, and read their states. It cannot change a waiting job or a batch. Use another client file"
+                "this client may only enqueue jobs, and read their states. It cannot change a waiting job or a batch, "
+                    + "or wait for a result. Use another client file"
             );
         }
     }

@@ -36,6 +36,16 @@ internal static class KindDeclarations
         return status;
     }
 
+    /// <summary>Gets the other names under which the jobs of a renamed kind can be stored.</summary>
+    public static string[] GetOtherNames(string work, Func<string, WorkStatus?> findWork)
+    {
+        WorkStatus? kind = findWork(work);
+        kind = kind is { RenamedTo.Length: > 0 } ? findWork(kind.RenamedTo) : kind;
+        return kind is { FormerWork.Count: > 0 }
+            ? [.. kind.FormerWork.Prepend(kind.Work).Where(name => name != work && findWork(name) is { IsRemoved: false })]
+            : [];
+    }
+
     /// <summary>Gets whether lists show a work. A former name appears only while something is stored under it.</summary>
     public static bool IsListed(WorkStatus work) => !work.IsRemoved && (work.RenamedTo.Length == 0 || work.Bytes > 0);
 }

@@ -14,7 +14,7 @@ public sealed class JobOptions
 
     /// <summary>Gets or sets this kind's previous names. Jobs stored under them still reach its handler and failure handler.</summary>
     /// <value>Default: empty. Startup fails if a name is invalid or already in use.</value>
-    /// <remarks>Those jobs keep their ids. A group is not ordered across names.</remarks>
+    /// <remarks>Those jobs keep their ids. Unique keys and group order hold across all names.</remarks>
     public IReadOnlyList<string> FormerNames { get; set; } = [];
 
     /// <summary>Gets how often and when a job runs again after a failed attempt.</summary>

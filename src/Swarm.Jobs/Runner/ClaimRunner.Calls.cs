@@ -94,6 +94,13 @@ internal sealed partial class ClaimRunner
                     return claim;
                 }
 
+                if (claim.Work != work)
+                {
+                    // The job is stored under another name of its kind, and the leader's notification uses that name.
+                    work = claim.Work;
+                    continue;
+                }
+
                 if (ApplicationTime.GetElapsedTime(started) >= LongWaits.MinTime)
                 {
                     Waits.Set(call, caller, claim);

@@ -80,7 +80,7 @@ internal sealed class LoadMachine
             return (
                 Overload.ThreadPool,
                 $"{wait}, because code of the application blocks its threads. "
-                    + "Use await instead of Result, Wait and Sleep, set UseDedicatedThreads for a queue whose handler blocks, "
+                    + "Use await instead of Result, Wait and Sleep, set UseDedicatedThreads for a job whose handler blocks, "
                     + "or raise the minimum with ThreadPool.SetMinThreads"
             );
         }

@@ -172,7 +172,7 @@ public sealed class FakeJobs
 
         _closedBatches.Add(id);
         _canceled.AddRange(_waiting.FindAll(IsInBatch));
-        return _waiting.RemoveAll(IsInBatch) > 0 ? Change.Changed : Change.Unchanged;
+        return _waiting.RemoveAll(IsInBatch) > 0 ? Change.Applied : Change.Unchanged;
 
         bool IsInBatch(Claim job) => job.Job.Batch == id || ClaimIds.Of(job) == id;
     }

@@ -26,15 +26,16 @@ public sealed class ReminderTests
         await using var factory = new WebApplicationFactory<Program>();
         var app = factory.WithWebHostBuilder(web => web.ConfigureTestServices(services => services.UseSwarmTestNode(clock)));
         using var http = app.CreateClient();
-        var reminders = app.Services.GetRequiredService<JobQueues>().GetQueue<SendReminder>();
+        var jobs = app.Services.GetRequiredService<IJobManager>();
 
         using var response = await http.PostAsync("/orders/7", content: null, cancellationToken);
-        var waiting = await reminders.FindAsync("reminder-7", cancellationToken);
+        var id = await response.Content.ReadAsStringAsync(cancellationToken);
+        var waiting = await jobs.FindAsync(id, cancellationToken);
         Assert.Equal(JobState.Waiting, waiting?.State);
 
         clock.Advance(TimeSpan.FromDays(1));
 
-        var result = await reminders.WaitAsync("reminder-7", cancellationToken);
+        var result = await jobs.WaitAsync(id, cancellationToken);
         Assert.Equal("sent the reminder for order 7", result.Text);
     }
 }

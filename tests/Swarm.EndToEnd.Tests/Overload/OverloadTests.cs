@@ -240,7 +240,7 @@ public sealed class OverloadTests
         await lab.KillAsync(leader);
         await lab.StartHostsAsync(leader);
 
-        Assert.Contains("the queue 'trialjob' is full", first, StringComparison.Ordinal);
+        Assert.Contains("the job kind 'trialjob' is full", first, StringComparison.Ordinal);
         await lab.FinishAsync();
     }
 

@@ -110,7 +110,7 @@ public sealed class HostLifeTests : IDisposable
             _probe.Started = new(TaskCreationOptions.RunContinuationsAsynchronously);
             using IHost host = Build();
             await StartRequestAsync(host);
-            Assert.True(await FindAsync(host) is { Id: "a", State: JobState.Running, Failures: 0, Error: null });
+            Assert.True(await FindAsync(host) is { Id: "work:a", State: JobState.Running, Failures: 0, Error: null });
         }
 
         Assert.True(_probe.Ended.Task.IsCompleted);
@@ -196,10 +196,10 @@ public sealed class HostLifeTests : IDisposable
     }
 
     private static Task<EnqueueResult> EnqueueAsync(IHost host) =>
-        host.Services.GetRequiredService<IJobClient>().EnqueueAsync(new Work(), new() { Id = "a" });
+        host.Services.GetRequiredService<IJobClient>().EnqueueAsync(new Work(), new() { UniqueKey = "a" });
 
     private static async Task<JobInfo> FindAsync(IHost host) =>
-        (await host.Services.GetRequiredService<JobQueues>().GetQueue<Work>().FindAsync("a"))!;
+        (await host.Services.GetRequiredService<IJobManager>().FindAsync("work:a"))!;
 
     private async Task StartRequestAsync(IHost host)
     {
@@ -215,7 +215,7 @@ public sealed class HostLifeTests : IDisposable
             .Services.AddSingleton(_probe)
             .AddSingleton<CertificateIssuer>(TestIssuer.Instance)
             .AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
-            .AddJobQueue<Work, Handler>(static queue => (queue.ShutdownGrace, queue.Retry.MaxRetries) = (TimeSpan.FromSeconds(0.2), 0))
+            .AddJob<Work, Handler>(static job => (job.ShutdownGrace, job.Retry.MaxRetries) = (TimeSpan.FromSeconds(0.2), 0))
             .AddLocks();
         configure?.Invoke(builder.Services);
         return builder.Build();

@@ -113,7 +113,7 @@ public sealed class InspectedHostTests : IDisposable
                 node.StateDirectory = _temporary.At("node");
                 configure?.Invoke(node);
             })
-            .AddJobQueue<Work, Handler>();
+            .AddJob<Work, Handler>();
         return builder.Build();
     }
 

@@ -69,7 +69,7 @@ public sealed class StartAndStopTests : IDisposable
     {
         Use(isFirst: false, start: (caller, time, stop) =>
             waitsForARequest
-                ? caller.Queues.EnqueueAndWaitAsync(new Mail("seed"), null, stop)
+                ? caller.Jobs.EnqueueAndWaitAsync(new Mail("seed"), null, stop)
                 : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
         );
 
@@ -93,7 +93,7 @@ public sealed class StartAndStopTests : IDisposable
             await run.Caller.Jobs.EnqueueAsync(new Mail("from the handler"), null, run.Stop);
             _events.Add("job ended");
         };
-        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         Use(isFirst, grace: 60, timeout: 90, stop: async (caller, _, stop) =>
         {
             await using IClusterLock held = await caller.Locks.AcquireAsync("last", stop);
@@ -125,7 +125,7 @@ public sealed class StartAndStopTests : IDisposable
         double cancelledAt
     )
     {
-        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         Use(isFirst: false, grace: grace, timeout: timeout, stop: async (_, time, stop) =>
             await Task.Delay(TimeSpan.FromSeconds(serviceSeconds), time, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext)
@@ -159,7 +159,7 @@ public sealed class StartAndStopTests : IDisposable
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
 
         Assert.InRange(_world.Until(() => stopped.IsCompleted), 25, 29);
-        Assert.Equal(1, _world.Logged("the jobs of the queue 'mail' get only 20s"));
+        Assert.Equal(1, _world.Logged("the jobs of the job kind 'mail' get only 20s"));
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class StartAndStopTests : IDisposable
     [Fact]
     public void QuorumIsLostDuringTheStop_TheHostEndsInTime()
     {
-        _world.With(static queue => queue.ShutdownGrace = TimeSpan.FromMinutes(5)).Start().Enqueue("a");
+        _world.With(static job => job.ShutdownGrace = TimeSpan.FromMinutes(5)).Start().Enqueue("a");
         _world.RunFor(12);
         SimulatedMachine host = _world.Mails[0].Host;
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
@@ -196,7 +196,7 @@ public sealed class StartAndStopTests : IDisposable
     {
         _world.OnMail = static run =>
             (run with { Stop = run.Caller.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping }).WorkAsync(3_600);
-        _world.With(static queue => queue.Retry.MaxRetries = 0).Start().Enqueue("a");
+        _world.With(static job => job.Retry.MaxRetries = 0).Start().Enqueue("a");
         _world.RunFor(1);
 
         _world.Stop(_world.Mails[0].Host);
@@ -213,7 +213,7 @@ public sealed class StartAndStopTests : IDisposable
 
     private void Use(bool isFirst, Step? start = null, Step? stop = null, int grace = 5, int timeout = 30) =>
         _world.With(
-            queue => queue.ShutdownGrace = TimeSpan.FromSeconds(grace),
+            job => job.ShutdownGrace = TimeSpan.FromSeconds(grace),
             services =>
             {
                 services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(timeout));

@@ -99,13 +99,13 @@ public sealed class WebApplicationTests : IDisposable
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         (WebApplication app, string url) = Build("alone", add: static node =>
-            node.AddJobQueue<Late, LateHandler>()
+            node.AddJob<Late, LateHandler>()
                 .AddLocks()
                 .Services.Configure<HostOptions>(static host => host.ShutdownTimeout = TestLimits.Hang)
         );
         await using (app)
         {
-            app.MapGet("/late", async (HttpContext http, IJobClient jobs, JobQueues queues, IClusterLocks locks) =>
+            app.MapGet("/late", async (HttpContext http, IJobClient jobs, IJobManager manager, IClusterLocks locks) =>
             {
                 // Kestrel cancels this token when its own stop begins. Then it waits for the request.
                 CancellationToken closing = http
@@ -118,7 +118,7 @@ public sealed class WebApplicationTests : IDisposable
                 {
                     EnqueueResult job = await jobs.EnqueueAsync(new Late());
                     await using IClusterLock held = await locks.AcquireAsync("late");
-                    return $"job: {(await queues.GetQueue<Late>().FindAsync(job.Id))?.State}, lock: {held.IsHeld}";
+                    return $"job: {(await manager.FindAsync(job.Id))?.State}, lock: {held.IsHeld}";
                 }
                 catch (SwarmException e)
                 {

@@ -12,7 +12,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
 {
     private const string Gap = "gap";
 
-    private readonly ClaimWorld _world = new() { Application = static node => node.AddBroadcast().AddJobQueue<Mail, MailHandler>() };
+    private readonly ClaimWorld _world = new() { Application = static node => node.AddBroadcast().AddJob<Mail, MailHandler>() };
     private readonly Dictionary<int, List<string>> _received = [];
 
     public void Dispose() => _world.Dispose();

@@ -59,20 +59,22 @@ public sealed class BusyHostTests : IDisposable
     {
         const int Count = 40;
         _world.Application = static node =>
-            node.AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = Count / 2).AddJobQueue<Parcel, ParcelHandler>();
+            node.AddJobQueue("mail", static queue => queue.Concurrency = Count / 2)
+                .AddJob<Mail, MailHandler>(static job => job.Queue = "mail")
+                .AddJob<Parcel, ParcelHandler>();
         _world.OnMail = static run => run.To == "bystander" ? run.WorkAsync(3_600) : BlockAsync(run);
         _world.Start(hosts).Call(0, static c => c.Jobs.EnqueueAsync(new Parcel("bystander")));
         _world.Until(() => _world.Mails.Count == 1);
 
         _world.Call(0, static c =>
-            Task.WhenAll(Enumerable.Range(0, Count).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}"), new() { Id = $"{n}" })))
+            Task.WhenAll(Enumerable.Range(0, Count).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}"), new() { UniqueKey = $"{n}" })))
         );
         _world.Until(() => _world.Mails.DistinctBy(static run => run.To).Count() == Count + 1);
         _world.RunFor(120);
 
         Assert.Equal(Count + 1, _world.Mails.Count);
         Assert.DoesNotContain(_world.Mails, static run => run.Stop.IsCancellationRequested);
-        Assert.Equal(Count, _world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Succeeded })).Count);
+        Assert.Equal(Count, _world.Call(0, static c => c.Mails.ListAsync(new() { State = JobState.Succeeded })).Count);
 
         // Two threads need 5 s for each handler that sleeps for 10 s. The pool runs nothing else in this time.
         static async Task BlockAsync(MailRun run)
@@ -211,7 +213,7 @@ public sealed class BusyHostTests : IDisposable
         SimulatedMachine leader = _world.Leader;
 
         leader.Host.Load.DiskDelay = 10 * Minute;
-        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("a"), new EnqueueOptions { Id = "a" }));
+        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("a"), new EnqueueOptions { UniqueKey = "a" }));
         _world.Until(() => _world.Mails.Count == 1);
         _world.RunFor(60);
 

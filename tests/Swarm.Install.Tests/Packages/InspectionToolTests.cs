@@ -32,7 +32,7 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
     private const string Services = """
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddOpenApi().AddDbContext<ShopDb>(db => db.UseSqlite("Data Source=" + builder.Configuration["Database"]));
-        builder.Services.AddSwarmNode().AddJobQueue<Order, OrderHandler>().AddSharedDataProtection();
+        builder.Services.AddSwarmNode().AddJob<Order, OrderHandler>().AddSharedDataProtection();
 
         """;
 

@@ -123,11 +123,11 @@ public sealed class ClaimFormatTests : IDisposable
         _world.OnMail = static run => run.WorkAsync(60);
         _world.Start(hosts: 1).Enqueue("a");
         _world.RunFor(1);
-        byte[] unknownField = [0x78, 1];
+        byte[] unknownField = [0xf8, 0x7f, 1]; // Field 2047.
 
         _world.Send(
             0,
-            Target.WithEnqueue(new() { Job = JobSpec.Parser.ParseFrom(unknownField), IfExists = ClaimCommand.Types.IfExists.Replace })
+            Target.WithEnqueue(new() { Job = JobSpec.Parser.ParseFrom(unknownField), UniqueUntil = ClaimCommand.Types.Uniqueness.Started })
         );
 
         Assert.Equal(0, _world.Claims(Queue)[0].Job.Next.CalculateSize());
@@ -195,7 +195,7 @@ public sealed class ClaimFormatTests : IDisposable
     [InlineData(ClaimRecords.ScheduleKind)]
     public void Record_FromAnIncompatibleVersion_FailsToLoad(string kind)
     {
-        byte[] untyped = [0x0a, 10, .. "job/mail"u8];
+        byte[] untyped = [0x0a, 8, .. "job/mail"u8];
         var resource = new Resource
         {
             Id = "old",

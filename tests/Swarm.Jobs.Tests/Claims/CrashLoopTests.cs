@@ -136,7 +136,7 @@ public sealed class CrashLoopTests
         using var world = new CrashWorld(1);
         Quarantine(world, Key);
 
-        world.Call(static c => c.Node.Client.Work.CancelAsync("tenant", "3"));
+        world.Call(static c => c.Node.Client.Work.RemoveKeyAsync("tenant", "3"));
 
         Assert.DoesNotContain(world.Claims, static claim => claim.Key == "3");
     }
@@ -315,25 +315,25 @@ public sealed class CrashLoopTests
     public void JobIsAssignedToDeadProcesses_ItIsNotCharged_AndRuns()
     {
         using var world = new ClaimWorld();
-        world.With(static queue => queue.Concurrency = 0).Start();
+        world.WithQueue(static queue => queue.Concurrency = 0).Start();
         world.With(static _ => { }).Start(hosts: 4);
         SimulatedMachine worker = world.Machines[3];
-        world.Call(0, static c => c.Mails.PauseAsync());
+        world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
         world.Enqueue("a");
 
         for (int round = 0; round < 4; round++)
         {
             world.Kill(worker, silently: true);
-            world.Call(0, static c => c.Mails.ResumeAsync());
+            world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
             world.Until(() => world.Claims("job/mail")[0].State == Claim.Types.State.Running);
-            world.Call(0, static c => c.Mails.PauseAsync());
+            world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
             world.Start(worker);
             world.RunFor(15);
             Claim job = world.Claims("job/mail")[0];
             Assert.Equal((0u, 1), (job.Crashes.Deaths, job.CountLostHosts()));
         }
 
-        world.Call(0, static c => c.Mails.ResumeAsync());
+        world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
         world.RunFor(1);
         Assert.Equal((JobState.Succeeded, 1), (world.Find("a").State, world.Starts("a")));
     }

@@ -101,7 +101,7 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
                 options.Storage.IsEphemeral = !hasVolumes;
                 options.Placement.EngineLabels[NodeVersions.BuildLabel] = Build;
             });
-        node.AddJobQueue<Mail, Handler>(static queue => queue.Concurrency = 10)
+        node.AddJob<Mail, Handler>()
             .AddKeyedWork<Key>("tenant")
             .AddLeaderOnly<Singleton>("billing")
             .AddReplicated<Replica>("web")

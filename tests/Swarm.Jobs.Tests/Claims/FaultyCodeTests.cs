@@ -63,7 +63,7 @@ public sealed class FaultyCodeTests : IDisposable
         ActivitySource.AddActivityListener(listener);
         _world.OnMail = static _ => throw new UnreadableException();
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("while its error was read or logged", error.Message, StringComparison.Ordinal);
     }
@@ -74,9 +74,9 @@ public sealed class FaultyCodeTests : IDisposable
         _world.OnMail = static run => run.HangAsync(5);
         string id = _world.Start(hosts: 1).Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"))).Id;
         _world.RunFor(1);
-        _world.Call(0, c => c.Queues.GetQueue<Mail>().CancelAsync(id));
+        _world.Call(0, c => c.Manager.CancelAsync(id));
 
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, c => c.Queues.GetQueue<Mail>().RetryAsync(id)).Code);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, c => c.Manager.RetryAsync(id)).Code);
     }
 
     [Fact]

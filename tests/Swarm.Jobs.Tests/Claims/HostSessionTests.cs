@@ -75,7 +75,7 @@ public sealed class HostSessionTests : IDisposable
     public void Resend_WithCanceledAndNewCommands_ReturnsTheOriginalResults()
     {
         StartWithSender();
-        var kept = new EnqueueOptions { Id = "kept", Delay = TimeSpan.FromDays(1) };
+        var kept = new EnqueueOptions { UniqueKey = "kept", Delay = TimeSpan.FromDays(1) };
         _world.Enqueue("kept", kept);
         using var cancellation = new CancellationTokenSource();
         Task<EnqueueResult[]> calls = BeginWithoutResponse(c =>
@@ -83,10 +83,10 @@ public sealed class HostSessionTests : IDisposable
             _ = c.Jobs.EnqueueAsync(new Mail("canceled"), cancellationToken: cancellation.Token);
             return Task.WhenAll(
                 c.Jobs.EnqueueAsync(new Mail("kept"), kept),
-                c.Jobs.EnqueueAsync(new Mail("added"), new() { Id = "added" })
+                c.Jobs.EnqueueAsync(new Mail("added"), new() { UniqueKey = "added" })
             );
         });
-        _world.Call(0, static c => c.Mails.DeleteAsync("kept"));
+        _world.Call(0, static c => c.Manager.DeleteAsync("mail:kept"));
         Task<EnqueueResult> later = _world.Begin(Sender, c =>
         {
             cancellation.Cancel();
@@ -112,7 +112,7 @@ public sealed class HostSessionTests : IDisposable
     {
         StartWithSender();
         _world.OnMail = static run => run.WorkAsync(100);
-        _world.Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
+        _world.Enqueue("a", new() { UniqueKey = "a", Delay = TimeSpan.FromDays(1) });
         _world.Call(0, static c => c.Schedules.SetAsync("a", "@yearly", new Mail("a")));
         Task<ClaimResult> call = BeginWithoutResponse(c => c.Runner.SendAsync(Create(action), default));
         _world.Call(0, c => c.Runner.SendAsync(Create(undo), default));
@@ -138,7 +138,7 @@ public sealed class HostSessionTests : IDisposable
     [Fact]
     public void Resend_OfARetry_DoesNotRunTheFailedJobAgain()
     {
-        _world.With(static queue => queue.Retry.MaxRetries = 0).OnMail = static _ => throw new IOException("the server is down");
+        _world.With(static job => job.Retry.MaxRetries = 0).OnMail = static _ => throw new IOException("the server is down");
         StartWithSender();
         _world.Enqueue("a");
         _world.RunFor(1);
@@ -230,7 +230,7 @@ public sealed class HostSessionTests : IDisposable
         var call = new ClaimCommands { Commands = { CreateAdd("").WithPause(new()), CreateAdd("a").WithGet(new()) } };
         Metadata headers = [new Metadata.Entry(RetryProtocol.KeyHeader, "key")];
         Send();
-        _world.Call(0, static c => c.Mails.ResumeAsync());
+        _world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
         Assert.Equal("a", Send().Results[1].Claim.Key);
         Assert.False(ClaimRecords.FindWork(_world.State, "job/mail")!.IsPaused);

@@ -47,14 +47,14 @@ public sealed class PausedHostTests : IDisposable
             Path.Combine(home, "join"),
             [first.Manager!.ManagerStatuses.Members[0].Addr, NodeWorld.TokensOf(first).Worker]
         );
-        JobQueue queue = manager.Services.GetRequiredService<JobQueues>().GetQueue(Job);
+        IJobManager jobs = manager.Services.GetRequiredService<IJobManager>();
 
         using Process old = StartOldHost(home);
         try
         {
             await PrintsAsync("has a lease");
-            EnqueueResult added = await manager.Services.GetRequiredService<JobSchedules>().TriggerAsync(Job);
-            Task run = queue.WaitAsync(added.Id);
+            EnqueueResult added = await manager.Services.GetRequiredService<IJobSchedules>().TriggerAsync(Job);
+            Task run = jobs.WaitAsync(added.Id);
             await PrintsAsync("old: accepted");
             await SignalAsync(old, "STOP");
 
@@ -134,7 +134,7 @@ public sealed class PausedHostTests : IDisposable
             Console.WriteLine(Write(home, job, "late"));
         });
         await host.StartAsync();
-        await host.Services.GetRequiredService<JobQueues>().GetQueue(Job).ResumeAsync();
+        await host.Services.GetRequiredService<IJobManager>().ResumeKindAsync(Job);
         Console.WriteLine("has a lease");
         await resumed;
         await Task.Run(Console.ReadLine);
@@ -181,12 +181,13 @@ public sealed class PausedHostTests : IDisposable
                     node.Cluster.JoinToken = join[1];
                 }
             })
-            .AddSchedule<Invoices>(Job, "0 0 29 2 *", configureQueue: queue => queue.Concurrency = name == "manager" ? 0 : 1);
+            .AddSchedule<Invoices>(Job, "0 0 29 2 *")
+            .AddJobQueue("default", queue => queue.Concurrency = name == "manager" ? 0 : 1);
         return builder.Build();
     }
 
-    private sealed class Invoices(Func<JobAttempt, Task> work) : IJobHandler<EmptyJob>
+    private sealed class Invoices(Func<JobAttempt, Task> work) : IJobHandler
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => work(attempt);
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken) => work(attempt);
     }
 }

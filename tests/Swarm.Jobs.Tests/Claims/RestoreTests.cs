@@ -56,7 +56,7 @@ public sealed class RestoreTests : IDisposable
         Start(_new).Restore(_old.SaveBackup());
         _new.Until(() => _new.Mails.Count == ids.Length);
 
-        Assert.Equal(ids, _new.Mails.Select(static run => run.Attempt.JobId));
+        Assert.Equal(ids, _new.Mails.Select(static run => run.Attempt.UniqueKey));
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void OtherNumberOfShards_NothingIsRestored()
     {
-        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(_old).Call(0, static c => c.Manager.PauseKindAsync("mail"));
         _old.Enqueue("a");
 
         Exception? error = Record.Exception(() => Start(_new, shards: 2).Restore(_old.SaveBackup()));
@@ -125,32 +125,32 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void BackupOfTheSameCluster_DoesNotPauseAJobAgain_AndSaysSo()
     {
-        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(_old).Call(0, static c => c.Manager.PauseKindAsync("mail"));
         List<BackupPart> backup = _old.SaveBackup();
-        _old.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _old.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
         Assert.Equal(["work/job/mail has changed since the backup"], _old.Restore(backup).Differences);
 
-        _old.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
+        _old.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
     public void SecondRestore_DoesNotPauseAJobAgain_AndSaysSo()
     {
-        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(_old).Call(0, static c => c.Manager.PauseKindAsync("mail"));
         List<BackupPart> backup = _old.SaveBackup();
         Start(_new).Restore(backup);
-        _new.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _new.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
         Assert.Equal(["work/job/mail has changed since the backup"], _new.Restore(backup).Differences);
 
-        _new.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
+        _new.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
     public void ClockOfTheNewClusterIsBehind_NewJobsStillComeLast()
     {
-        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(_old).Call(0, static c => c.Manager.PauseKindAsync("mail"));
         _old.RunFor(120);
         Enqueue(_old, "old", bytes: 1, group: "one");
         Start(_new).Restore(_old.SaveBackup());
@@ -188,7 +188,8 @@ public sealed class RestoreTests : IDisposable
         world.Application = node =>
         {
             node.Services.Configure<SwarmNodeOptions>(options => options.Recovery.WaitsForRestore = waits);
-            node.AddJobQueue<Mail, MailHandler>(static queue => (queue.Concurrency, queue.Retry.MaxRetries) = (1, 0))
+            node.AddJob<Mail, MailHandler>(static job => job.Retry.MaxRetries = 0)
+                .AddJobQueue("default", static queue => queue.Concurrency = 1)
                 .AddKeyedWork<Tenant>("tenant", work => work.Shards = shards)
                 .AddReplicated<Idle>("idle", replicas: 1)
                 .AddKeyedWork<Account>("account")
@@ -202,14 +203,14 @@ public sealed class RestoreTests : IDisposable
     private static void FillRandomly(ClaimWorld world, SeededRandom random)
     {
         world.OnMail = static run =>
-            run.Attempt.JobId.StartsWith("fails", StringComparison.Ordinal) ? throw new IOException() : Task.CompletedTask;
+            run.Attempt.UniqueKey.StartsWith("fails", StringComparison.Ordinal) ? throw new IOException() : Task.CompletedTask;
         for (int i = random.Next(6); i > 0; i--)
         {
             Enqueue(world, $"{(random.Next(2) == 0 ? "fails" : "succeeds")}-{i}", bytes: 1, group: null);
         }
 
         world.RunFor(2);
-        world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
         for (int i = random.Next(150); i >= 0; i--)
         {
             int delay = random.Next(10) == 0 ? 600 + (100 * i) : 0;
@@ -305,9 +306,9 @@ public sealed class RestoreTests : IDisposable
             .Claims("job/mail")
             .ToDictionary(static c => c.Key, static c => c.DelayMs > 0 ? "delayed" : c.Job.Group);
         world.Mails.Clear();
-        world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
         world.RunFor(60);
-        return [.. world.Mails.Select(static run => run.Attempt.JobId).OrderBy(id => groups[id], StringComparer.Ordinal)];
+        return [.. world.Mails.Select(static run => run.Attempt.UniqueKey).OrderBy(id => groups[id], StringComparer.Ordinal)];
     }
 
     private static void Enqueue(ClaimWorld world, string id, int bytes, string? group, int delay = 0) =>
@@ -315,7 +316,7 @@ public sealed class RestoreTests : IDisposable
                 new Mail(new string('x', bytes)),
                 new()
                 {
-                    Id = id,
+                    UniqueKey = id,
                     Group = group,
                     Delay = TimeSpan.FromSeconds(delay),
                 }
@@ -326,9 +327,9 @@ public sealed class RestoreTests : IDisposable
     private static void Save(ClaimWorld world, string key, string checkpoint) =>
         world.Call(0, _ => Owner(world, key).Context.SaveCheckpointAsync(checkpoint));
 
-    private sealed class Nightly : IJobHandler<EmptyJob>
+    private sealed class Nightly : IJobHandler
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Account : Idle;

@@ -17,7 +17,7 @@ public sealed class WrongClockTests : IDisposable
     [InlineData(-0.5, false)]
     public void NewLeader_HasAWrongClock_DelaysAndIdsKeepTheirTimes(double hours, bool startsWithIt)
     {
-        _world.With(static queue => queue.Retention = TimeSpan.FromHours(1)).Start();
+        _world.With(static job => job.Retention = TimeSpan.FromHours(1)).Start();
         _world.Enqueue("done");
         _world.RunFor(2);
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Delay = TimeSpan.FromMinutes(10) }));

@@ -30,7 +30,7 @@ public sealed class DelayedReportTests : IDisposable
         _world.OnMail = run => run.To == "first" ? end.Task : Task.CompletedTask;
         EnqueueResult first = _world.Enqueue("first", new EnqueueOptions());
         _world.Until(() => _world.Starts("first") == 1);
-        _world.Enqueue("follower", new EnqueueOptions { After = first });
+        _world.Enqueue("follower", new EnqueueOptions { After = first.Id });
 
         _world.Call(0, caller => RequireNoWaitAsync(caller, () =>
             {

@@ -13,22 +13,22 @@ public sealed class FollowerAndBatchTests : IDisposable
 
     private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
 
-    private (long Succeeded, long Failed, long Cancelled) Result =>
+    private (long Succeeded, long Failed, long Canceled) Result =>
         Assert.Single(_world.Mails, static run => run.To == "end").Attempt.BatchResult is { } result
-            ? (result.Succeeded, result.Failed, result.Cancelled)
+            ? (result.Succeeded, result.Failed, result.Canceled)
             : (-1, -1, -1);
 
     public void Dispose() => _world.Dispose();
 
     // bullmq#1163
     [Fact]
-    public void Followers_InAnyQueue_StartAfterTheSuccess_AndTheirDelayCountsFromIt()
+    public void Followers_OfAnyKind_StartAfterTheSuccess_AndTheirDelayCountsFromIt()
     {
-        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>().AddJobQueue<Parcel, ParcelHandler>();
+        _world.Application = static node => node.AddJob<Mail, MailHandler>().AddJob<Parcel, ParcelHandler>();
         _world.OnMail = static run => run.WorkAsync(5);
         EnqueueResult first = _world.Start().Enqueue("first", new EnqueueOptions());
-        _world.Enqueue("mail", new() { Id = "mail", After = first });
-        _world.Call(1, c => c.Jobs.EnqueueAsync(new Parcel("parcel"), new() { After = first, Delay = TimeSpan.FromSeconds(3) }));
+        _world.Enqueue("mail", new() { UniqueKey = "mail", After = first.Id });
+        _world.Call(1, c => c.Jobs.EnqueueAsync(new Parcel("parcel"), new() { After = first.Id, Delay = TimeSpan.FromSeconds(3) }));
         Assert.Equal(JobWaitReason.Predecessor, _world.Find("mail").WaitReason);
 
         _world.RunFor(20);
@@ -47,7 +47,7 @@ public sealed class FollowerAndBatchTests : IDisposable
 
         for (int i = 0; i < 100; i++)
         {
-            _world.Enqueue("follower", new() { After = _world.Enqueue("first", new EnqueueOptions()) });
+            _world.Enqueue("follower", new() { After = _world.Enqueue("first", new EnqueueOptions()).Id });
         }
 
         _world.RunFor(5);
@@ -60,7 +60,7 @@ public sealed class FollowerAndBatchTests : IDisposable
     {
         _world.OnMail = static run => run.To == "first" ? throw new PermanentJobException() : Task.CompletedTask;
         _world.Start(hosts: 1).Enqueue("first");
-        _world.Enqueue("follower", new() { After = new JobReference("Mail", "first"), Group = "g" });
+        _world.Enqueue("follower", new() { After = "Mail:first", Group = "g" });
         _world.Enqueue("neighbour", group: "g");
         _world.RunFor(10);
 
@@ -75,14 +75,14 @@ public sealed class FollowerAndBatchTests : IDisposable
     [InlineData("cancel")]
     [InlineData("delete")]
     [InlineData("expire")]
-    public void Predecessor_NeverSucceeds_ALongChainIsCancelled(string end)
+    public void Predecessor_NeverSucceeds_ALongChainIsCanceled(string end)
     {
         _world.OnMail = static _ => throw new PermanentJobException();
-        _world.With(static queue => queue.FailedRetention = TimeSpan.FromSeconds(30)).Start(hosts: 1);
-        _world.Enqueue("0", new() { Id = "0", Delay = TimeSpan.FromSeconds(20) });
+        _world.With(static job => job.FailedRetention = TimeSpan.FromSeconds(30)).Start(hosts: 1);
+        _world.Enqueue("0", new() { UniqueKey = "0", Delay = TimeSpan.FromSeconds(20) });
         IEnumerable<Mail> chain = Enumerable.Range(1, 300).Select(static i => new Mail($"{i}"));
         int last = 0;
-        _world.Call(0, c => c.Jobs.EnqueueManyAsync(chain, mail => new() { Id = mail.To, After = new JobReference("mail", $"{last++}") }));
+        _world.Call(0, c => c.Jobs.EnqueueManyAsync(chain, mail => new() { UniqueKey = mail.To, After = $"mail:{last++}" }));
 
         _world.Call(0, c => end switch
             {
@@ -97,35 +97,35 @@ public sealed class FollowerAndBatchTests : IDisposable
     }
 
     [Fact]
-    public void Predecessor_NeverExistedOrWasCancelled_IsAnError()
+    public void Predecessor_NeverExistedOrWasCanceled_IsAnError()
     {
-        EnqueueResult cancelled = _world.Start(hosts: 1).Enqueue("a", new() { Delay = TimeSpan.FromDays(1) });
-        _world.Call(0, c => c.Mails.CancelAsync(cancelled.Id));
+        EnqueueResult canceled = _world.Start(hosts: 1).Enqueue("a", new() { Delay = TimeSpan.FromDays(1) });
+        _world.Call(0, c => c.Manager.CancelAsync(canceled.Id));
 
-        Assert.Equal(SwarmErrorCode.NotFound, Follow(new JobReference("mail", "typo")));
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, Follow(cancelled));
-        Assert.Equal(SwarmErrorCode.InvalidArgument, Follow(new JobReference("mail", "follower")));
+        Assert.Equal(SwarmErrorCode.NotFound, Follow("mail:typo"));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, Follow(canceled.Id));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Follow("mail:follower"));
 
-        SwarmErrorCode Follow(JobReference first) =>
-            _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { Id = "follower", After = first })).Code;
+        SwarmErrorCode Follow(string id) =>
+            _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { UniqueKey = "follower", After = id })).Code;
     }
 
     [Fact]
     public void Predecessor_WithAnId_WasDeleted_IsAnError()
     {
-        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { UniqueKey = "a", Delay = TimeSpan.FromDays(1) });
         _world.Call(0, static c => c.Mails.DeleteAsync("a"));
         _world.RunFor(1);
 
-        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { After = first })).Code);
+        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { After = first.Id })).Code);
     }
 
     [Fact]
-    public void CancelledFollower_IsRetried_AndWaitsAgain()
+    public void CanceledFollower_IsRetried_AndWaitsAgain()
     {
         _world.OnMail = static run => run.WorkAsync(5);
-        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
-        _world.Enqueue("b", new() { Id = "b", After = first });
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { UniqueKey = "a", Delay = TimeSpan.FromDays(1) });
+        _world.Enqueue("b", new() { UniqueKey = "b", After = first.Id });
         _world.Call(0, static c => c.Mails.CancelAsync("a"));
         _world.RunFor(1);
 
@@ -142,12 +142,12 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(10)]
-    public void CancelledJobOfABatch_IsRetried_AndRunsAfterTheBatch(int retryAfterSeconds)
+    public void CanceledJobOfABatch_IsRetried_AndRunsAfterTheBatch(int retryAfterSeconds)
     {
         _world.OnMail = static run => run.WorkAsync(5);
-        EnqueueResult batch = StartBatch();
+        JobBatch batch = StartBatch();
         _world.Enqueue("a", new() { Batch = batch });
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
         _world.Call(0, static c => c.Mails.CancelAsync("end"));
         _world.RunFor(retryAfterSeconds);
         Assert.DoesNotContain("end", Started);
@@ -162,22 +162,22 @@ public sealed class FollowerAndBatchTests : IDisposable
     public void Member_ExistsOrReplacesAFailedOne_CountsOnce()
     {
         _world.OnMail = static run => run.To == "fails" ? throw new PermanentJobException() : run.WorkAsync(5);
-        EnqueueResult batch = StartBatch();
+        JobBatch batch = StartBatch();
         _world.Enqueue("a");
-        _world.Enqueue("fails", new() { Id = "b", Batch = batch });
+        _world.Enqueue("fails", new() { UniqueKey = "b", Batch = batch });
         _world.RunFor(1);
 
-        _world.Enqueue("a", new() { Id = "a", Batch = batch });
+        _world.Enqueue("a", new() { UniqueKey = "a", Batch = batch });
         _world.Enqueue(
             "b",
             new()
             {
-                Id = "b",
+                UniqueKey = "b",
                 Batch = batch,
-                IfExists = ExistingJob.ReplaceFailed,
+                UniqueUntil = UniqueUntil.Failed,
             }
         );
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(10);
 
         Assert.Equal((2, 0, 0), Result);
@@ -186,14 +186,14 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void Batch_ThatCouldNeverEnd_OrThatWouldNotExist_IsAnError()
     {
-        EnqueueResult batch = StartBatch();
-        EnqueueResult follower = _world.Enqueue("a", new() { Id = "a", After = batch });
+        JobBatch batch = StartBatch();
+        EnqueueResult follower = _world.Enqueue("a", new() { UniqueKey = "a", After = batch.Id });
 
-        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, After = follower }));
-        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, Id = "a" }));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, After = follower.Id }));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, UniqueKey = "a" }));
         Assert.Equal(
             SwarmErrorCode.FailedPrecondition,
-            _world.Fails(0, static c => c.Batches.StartAsync(new Mail("b"), new() { Id = "a" })).Code
+            _world.Fails(0, static c => c.Batches.StartAsync(new Mail("b"), new() { UniqueKey = "a" })).Code
         );
 
         SwarmErrorCode Fail(EnqueueOptions options) => _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), options)).Code;
@@ -204,24 +204,24 @@ public sealed class FollowerAndBatchTests : IDisposable
     public void Batch_CountsEachEnd_AndRunsItsJobOnceAfterTheClose()
     {
         _world.OnMail = static run => run.To == "fails" ? throw new PermanentJobException() : Task.CompletedTask;
-        EnqueueResult batch = StartBatch();
+        JobBatch batch = StartBatch();
         Array.ForEach(["a", "b", "fails"], to => _world.Enqueue(to, new() { Batch = batch }));
-        Array.ForEach(["cancelled", "deleted"], id => _world.Enqueue(
+        Array.ForEach(["canceled", "deleted"], id => _world.Enqueue(
                 id,
                 new()
                 {
-                    Id = id,
+                    UniqueKey = id,
                     Batch = batch,
                     Delay = TimeSpan.FromDays(1),
                 }
             ));
-        _world.Call(0, static c => c.Mails.CancelAsync("cancelled"));
+        _world.Call(0, static c => c.Mails.CancelAsync("canceled"));
         _world.Call(0, static c => c.Mails.DeleteAsync("deleted"));
         _world.RunFor(10);
         Assert.Equal(JobWaitReason.Batch, _world.Find("end").WaitReason);
 
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(10);
 
         Assert.Equal((2, 1, 2), Result);
@@ -232,9 +232,9 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void EmptyBatch_RunsItsJob_AndThenAcceptsNoMore()
     {
-        EnqueueResult batch = StartBatch();
+        JobBatch batch = StartBatch();
 
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(1);
 
         Assert.Equal((0, 0, 0), Result);
@@ -258,10 +258,10 @@ public sealed class FollowerAndBatchTests : IDisposable
 
             await run.WorkAsync(3);
         };
-        EnqueueResult batch = StartBatch();
+        JobBatch batch = StartBatch();
         _world.Enqueue("x", new() { Batch = batch });
 
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(30);
 
         Assert.Equal((7, 0, 0), Result);
@@ -272,13 +272,13 @@ public sealed class FollowerAndBatchTests : IDisposable
     public void FailedJobOfAnOpenBatch_IsRetried_AndCountsOnce()
     {
         _world.OnMail = static _ => throw new PermanentJobException();
-        EnqueueResult batch = StartBatch();
-        _world.Enqueue("a", new() { Id = "a", Batch = batch });
+        JobBatch batch = StartBatch();
+        _world.Enqueue("a", new() { UniqueKey = "a", Batch = batch });
         _world.RunFor(1);
 
         _world.OnMail = static run => run.WorkAsync(3);
         _world.Call(0, static c => c.Mails.RetryAsync("a"));
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(10);
 
         Assert.Equal((1, 0, 0), Result);
@@ -288,14 +288,14 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void CreatorRunsAgain_WithTheSameIds_ContinuesTheBatch()
     {
-        _world.Enqueue("a", new() { Id = "a", Batch = StartBatch() });
+        _world.Enqueue("a", new() { UniqueKey = "a", Batch = StartBatch() });
 
-        EnqueueResult again = StartBatch();
-        Array.ForEach(["a", "b"], id => _world.Enqueue(id, new() { Id = id, Batch = again }));
-        _world.Call(0, c => c.Batches.CloseAsync(again));
+        JobBatch again = StartBatch();
+        Assert.Equal(1, _world.Call(0, _ => again.GetProgressAsync())!.Total);
+        Array.ForEach(["a", "b"], id => _world.Enqueue(id, new() { UniqueKey = id, Batch = again }));
+        _world.Call(0, _ => again.CloseAsync());
         _world.RunFor(1);
 
-        Assert.Equal(EnqueueOutcome.AlreadyExists, again.Outcome);
         Assert.Equal((2, 0, 0), Result);
     }
 
@@ -320,12 +320,12 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void OpenBatch_TheNextLeaderHasALaterClock_CanStillBeClosed()
     {
-        EnqueueResult batch = _world.Start().Call(0, static c => c.Batches.StartAsync(new Mail("end")));
+        JobBatch batch = _world.Start().Call(0, static c => c.Batches.StartAsync(new Mail("end")));
         _world.Machines.Except([_world.Leader]).ToList().ForEach(static host => host.ClockOffset = TimeSpan.FromHours(5));
         _world.Kill(_world.Leader);
         _world.RunFor(60);
 
-        _world.Call(_world.Machines.IndexOf(_world.Leader), c => c.Batches.CloseAsync(batch));
+        _world.Call(_world.Machines.IndexOf(_world.Leader), c => c.Batches.Get(batch.Id).CloseAsync());
         _world.RunFor(10);
 
         Assert.Equal((0, 0, 0), Result);
@@ -335,21 +335,21 @@ public sealed class FollowerAndBatchTests : IDisposable
     public void Backup_KeepsBatchesFollowersAndSuccessors()
     {
         _world.OnMail = static run => run.HangAsync(1_000);
-        EnqueueResult batch = StartBatch();
-        Array.ForEach(["a", "cancelled"], id => _world.Enqueue(id, new() { Id = id, Batch = batch }));
-        _world.Enqueue("follower", new() { After = new JobReference("mail", "end") });
-        _world.Enqueue("old", new() { Id = "unique" });
-        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        JobBatch batch = StartBatch();
+        Array.ForEach(["a", "canceled"], id => _world.Enqueue(id, new() { UniqueKey = id, Batch = batch }));
+        _world.Enqueue("follower", new() { After = "mail:end" });
+        _world.Enqueue("old", new() { UniqueKey = "unique" });
+        _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(1);
-        _world.Call(0, static c => c.Mails.CancelAsync("cancelled"));
-        _world.Enqueue("new", new() { Id = "unique", IfExists = ExistingJob.Replace });
+        _world.Call(0, static c => c.Mails.CancelAsync("canceled"));
+        _world.Enqueue("new", new() { UniqueKey = "unique", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
         using ClaimWorld other = new ClaimWorld(seed: 2).Start(hosts: 1);
 
         other.Restore(_world.SaveBackup());
         other.RunFor(10);
 
         Assert.Equal(["a", "end", "follower", "new", "old"], other.Mails.Select(static run => run.To).Order(StringComparer.Ordinal));
-        Assert.True(other.Mails.Single(static run => run.To == "end").Attempt.BatchResult is { Succeeded: 1, Cancelled: 1 });
+        Assert.True(other.Mails.Single(static run => run.To == "end").Attempt.BatchResult is { Succeeded: 1, Canceled: 1 });
     }
 
     [Fact]
@@ -359,24 +359,24 @@ public sealed class FollowerAndBatchTests : IDisposable
             "a",
             new()
             {
-                Id = "a",
+                UniqueKey = "a",
                 Batch = StartBatch(),
                 Delay = TimeSpan.FromHours(1),
             }
         );
-        EnqueueResult other = _world.Call(0, static c => c.Batches.StartAsync(new Mail("other")));
+        JobBatch other = _world.Call(0, static c => c.Batches.StartAsync(new Mail("other")));
 
-        SwarmException error = _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Id = "a", Batch = other }));
+        SwarmException error = _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "a", Batch = other }));
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
         Assert.Contains("is in another batch", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void CancelledFollower_ItsPredecessorIsGone_CannotBeRetried()
+    public void CanceledFollower_ItsPredecessorIsGone_CannotBeRetried()
     {
-        EnqueueResult first = _world.Start(hosts: 1).Enqueue("first", new() { Id = "first", Delay = TimeSpan.FromHours(1) });
-        _world.Enqueue("follower", new() { Id = "follower", After = first });
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "first", Delay = TimeSpan.FromHours(1) });
+        _world.Enqueue("follower", new() { UniqueKey = "follower", After = first.Id });
         _world.Call(0, static c => c.Mails.DeleteAsync("first"));
         _world.RunFor(5);
 
@@ -389,11 +389,11 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void DeletedJob_WithAFollower_FreesItsIdAtOnce()
     {
-        EnqueueResult first = _world.Start(hosts: 1).Enqueue("old", new() { Id = "first", Delay = TimeSpan.FromHours(1) });
-        _world.Enqueue("follower", new() { After = first });
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("old", new() { UniqueKey = "first", Delay = TimeSpan.FromHours(1) });
+        _world.Enqueue("follower", new() { After = first.Id });
         _world.Call(0, static c => c.Mails.DeleteAsync("first"));
 
-        Assert.Equal(EnqueueOutcome.Added, _world.Enqueue("new", new() { Id = "first" }).Outcome);
+        Assert.Equal(EnqueueOutcome.Added, _world.Enqueue("new", new() { UniqueKey = "first" }).Outcome);
         _world.RunFor(5);
         Assert.Equal(["new"], Started);
     }
@@ -401,11 +401,11 @@ public sealed class FollowerAndBatchTests : IDisposable
     [Fact]
     public void JobOfABatch_FollowsItsEndThroughALongChain_IsAnError()
     {
-        EnqueueResult batch = StartBatch();
-        EnqueueResult last = batch;
+        JobBatch batch = StartBatch();
+        string last = batch.Id;
         for (int i = 0; i < 50; i++)
         {
-            last = _world.Enqueue("link", new() { After = last });
+            last = _world.Enqueue("link", new() { After = last }).Id;
         }
 
         SwarmException error = _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("a"), new() { After = last, Batch = batch }));
@@ -413,6 +413,6 @@ public sealed class FollowerAndBatchTests : IDisposable
         Assert.Contains("would wait for itself", error.Message, StringComparison.Ordinal);
     }
 
-    private EnqueueResult StartBatch() =>
-        _world.Start(hosts: 1).Call(0, static c => c.Batches.StartAsync(new Mail("end"), new() { Id = "end" }));
+    private JobBatch StartBatch() =>
+        _world.Start(hosts: 1).Call(0, static c => c.Batches.StartAsync(new Mail("end"), new() { UniqueKey = "end" }));
 }

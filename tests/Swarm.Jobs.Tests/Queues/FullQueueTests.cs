@@ -25,22 +25,22 @@ public sealed class FullQueueTests : IDisposable
     public void SmallestManager_SetsTheLimit_HealthWarnsFirst_AndTheErrorSaysWhatUsesTheSpace()
     {
         _world.MemoryLimit = null;
-        Start(static _ => { }, hosts: 2);
+        Start(hosts: 2);
         _world.MemoryLimit = Memory;
-        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Start().Call(0, static c => c.Mails.PauseAsync());
         while (_world.Machines[1].Health.Status == HealthStatus.Healthy)
         {
             Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
             _world.RunFor(2);
         }
 
-        Assert.Contains("the queue 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("the job kind 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         Assert.Contains(
             ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now, [new JobsFeature()]),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
         Assert.Equal(
-            "the queue 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
+            "the job kind 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
                 + "at the same time. More memory raises the limit: the smallest manager can use 56 MiB",
             Fill(bytes: 20_000).Message
         );
@@ -51,10 +51,10 @@ public sealed class FullQueueTests : IDisposable
     public void Results_CountForTheirQueue_WhichContinuesAfterTheirRetention()
     {
         _world.OnMail = static run => run.ReturnAsync(new string('x', 4_000));
-        Start(static queue => queue.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(static job => job.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Mails.PauseAsync());
         Assert.Null(TryEnqueue(count: 400, bytes: 1));
 
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(30);
 
         Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.1);
@@ -67,7 +67,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void AMillionPartitions_WithALongRate_FillOnlyTheirQueue_WhichContinuesAfterThePeriod()
     {
-        Start(static queue => queue.Limits.RatePerPartition = new JobRate(1, TimeSpan.FromMinutes(10)));
+        Start(queue: static queue => queue.Limits.RatePerPartition = new JobRate(1, TimeSpan.FromMinutes(10)));
         SwarmException? error = null;
         for (int first = 0; first < 1_000_000 && error is null; first += 500)
         {
@@ -89,14 +89,14 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
     {
-        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());
-        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("retained"), new() { Id = "retained" }));
+        Start().Call(0, static c => c.Manager.PauseKindAsync("other"));
+        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("retained"), new() { UniqueKey = "retained" }));
         while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
 
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Call(0, static c => c.Mails.PauseAsync());
         Fill(bytes: 1);
         int stored = _world.Claims("job/mail").Length;
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(20);
 
         Assert.Equal(stored, _world.Mails.Count);
@@ -112,11 +112,11 @@ public sealed class FullQueueTests : IDisposable
     public void Errors_CountForTheirQueue_AndOneCallDeletesAllFailedJobs()
     {
         _world.OnMail = static _ => throw new IOException(new string('x', 1_000));
-        Start(static queue => queue.Retry.MaxRetries = 0).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(static job => job.Retry.MaxRetries = 0).Call(0, static c => c.Mails.PauseAsync());
         Fill(bytes: 1);
         int stored = _world.Claims("job/mail").Length;
 
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.Until(() => _world.Mails.Count == stored);
         _world.RunFor(3);
 
@@ -128,7 +128,7 @@ public sealed class FullQueueTests : IDisposable
         );
         Assert.Contains("swarmctl work delete job/mail --failed", _world.Machines[0].Health.Description, StringComparison.Ordinal);
         RequireOtherWork();
-        Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
+        Assert.Equal(stored, _world.Call(0, static c => c.Mails.DeleteFailedAsync()));
         _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
         Assert.Empty(_world.Claims("job/mail"));
     }
@@ -139,7 +139,11 @@ public sealed class FullQueueTests : IDisposable
     public void FailedJobs_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
     {
         _world.OnMail = static _ => throw new IOException();
-        Start(queue => (queue.Retry.MaxRetries, queue.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value)))
+        Start(job =>
+            {
+                job.Retry.MaxRetries = 0;
+                job.FailedRetention = seconds is null ? null : TimeSpan.FromSeconds(seconds.Value);
+            })
             .Enqueue("a");
         _world.RunFor(59);
         Assert.Equal(JobState.Failed, _world.Find("a").State);
@@ -152,7 +156,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void DeletionOfFailedJobs_KeepsOneThatWasRetriedMeanwhile()
     {
-        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start().Call(0, static c => c.Mails.PauseAsync());
         _world.Enqueue("a");
 
         _world.Send(0, ClaimCommand.ActionOneofCase.DeleteIfFailed, _world.Claims("job/mail")[0]);
@@ -163,7 +167,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void CallerWithoutALimit_SuchAsSwarmctl_GetsTheLimitOfTheApplication()
     {
-        Start(static queue => queue.MaxJobs = 2).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(static job => job.MaxJobs = 2).Call(0, static c => c.Mails.PauseAsync());
         Assert.Null(TryEnqueue(count: 2, bytes: 1));
 
         SwarmException error = Assert.Throws<SwarmException>(() =>
@@ -184,7 +188,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void QueueNearBothLimits_HealthNamesTheOneThatIsReached()
     {
-        Start(static queue => queue.MaxJobs = 40).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(static job => job.MaxJobs = 40).Call(0, static c => c.Mails.PauseAsync());
 
         Assert.NotNull(TryEnqueue(count: 35, bytes: 20_000));
         _world.RunFor(3);
@@ -212,7 +216,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void WaitersOfLocks_AreLimitedByTheMemory()
     {
-        Start(static _ => { }).Call(0, static c => c.Locks.AcquireAsync("import"));
+        Start().Call(0, static c => c.Locks.AcquireAsync("import"));
 
         Task[] calls = [.. Enumerable.Range(0, 500).Select(_ => _world.Begin(0, static c => c.Locks.AcquireAsync("import")))];
         _world.RunFor(5);
@@ -230,7 +234,7 @@ public sealed class FullQueueTests : IDisposable
     public void BackupOfAFullQueue_FitsIntoAClusterWithTheSameMemory_AndASmallerOneSaysWhatToDo(int mebibytes, string? advice)
     {
         _world.MemoryLimit = mebibytes * 1024L * 1024;
-        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start().Call(0, static c => c.Mails.PauseAsync());
         while (TryEnqueue(count: 100, bytes: 20_000) is null) { }
 
         List<BackupPart> parts = _world.SaveBackup();
@@ -249,9 +253,9 @@ public sealed class FullQueueTests : IDisposable
         const int Count = 500;
         string result = new('x', 4_000);
         _world.OnMail = run => run.ReturnAsync(result);
-        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start().Call(0, static c => c.Mails.PauseAsync());
         Assert.Null(TryEnqueue(Count, bytes: 1));
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(30);
         using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
 
@@ -267,7 +271,7 @@ public sealed class FullQueueTests : IDisposable
     public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
-        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start().Call(0, static c => c.Mails.PauseAsync());
         Fill(bytes: 20_000);
         _world.MemoryLimit = Memory;
 
@@ -282,7 +286,7 @@ public sealed class FullQueueTests : IDisposable
     public void WorkerWithTooLittleMemoryIsPromoted_ItSaysSo_AndLowersNoLimit()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
-        Start(static _ => { }, hosts: 3).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Start(hosts: 3).Call(0, static c => c.Mails.PauseAsync());
         Fill(bytes: 20_000);
         _world.MemoryLimit = Memory;
         SimulatedMachine small = _world.AddHost();
@@ -296,10 +300,15 @@ public sealed class FullQueueTests : IDisposable
         RequireOtherWork();
     }
 
-    private ClaimWorld Start(Action<JobQueueOptions> configure, int hosts = 1)
+    private ClaimWorld Start(Action<JobOptions>? job = null, Action<JobQueueOptions>? queue = null, int hosts = 1)
     {
         _world.Application = node =>
-            node.AddJobQueue<Mail, MailHandler>(configure).AddJobQueue<Other, OtherHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+            node.AddJob<Mail, MailHandler>(job)
+                .AddJobQueue(JobQueueOptions.DefaultName, queue)
+                .AddJob<Other, OtherHandler>(static other => other.Queue = "other")
+                .AddJobQueue("other")
+                .AddKeyedWork<Tenant>("tenant")
+                .AddLocks();
         return _world.Start(hosts);
     }
 
@@ -308,7 +317,7 @@ public sealed class FullQueueTests : IDisposable
         Task[] calls = new Task[count];
         for (int i = 0; i < count; i++)
         {
-            var options = new EnqueueOptions { Id = $"{++_number}" };
+            var options = new EnqueueOptions { UniqueKey = $"{++_number}" };
             calls[i] = _world.Begin(0, c => c.Jobs.EnqueueAsync(new Mail(new string('x', bytes)), options));
         }
 
@@ -331,7 +340,7 @@ public sealed class FullQueueTests : IDisposable
 
     private void RequireOtherWork()
     {
-        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Other()));
+        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Other()));
         _world.Call(0, static c => c.Keys.AddAsync("key"));
         _world.Until(() => _world.Tenants.Count == 1);
         _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync(new string('x', 4_000)));

@@ -5,15 +5,15 @@ namespace Swarm.Jobs.Tests;
 public sealed class JobAbstractionsTests
 {
     [Fact]
-    public void JobReference_AcceptsTheSameNamesAndIdsAsTheLeader()
+    public void JobId_AcceptsTheSameKindsAndKeysAsTheLeader()
     {
         int[] lengths = [ClaimLimits.MaxNameLength, ClaimLimits.MaxNameLength + 1, ClaimLimits.MaxKeyLength, ClaimLimits.MaxKeyLength + 1];
         string[] texts = ["", "A-1_b.c", "a/b", "a\n", "a\ud83d", "\ud83d\ude00", .. lengths.Select(static n => new string('a', n))];
 
         foreach (string text in texts)
         {
-            Assert.Equal(ClaimIds.IsValidKey(text), Record.Exception(() => new JobReference("mail", text)) is null);
-            Assert.Equal(ClaimIds.IsValidName(WorkKind.Job, text), Record.Exception(() => new JobReference(text, "id")) is null);
+            Assert.Equal(ClaimIds.IsValidKey(text), Record.Exception(() => JobId.Create("mail", text)) is null);
+            Assert.Equal(ClaimIds.IsValidName(WorkKind.Job, text), Record.Exception(() => JobId.Create(text, "id")) is null);
         }
     }
 

@@ -18,7 +18,8 @@ public sealed class JobBatchHandleTests : IDisposable
         _world.Start(hosts: 1);
         JobBatch batch = Start(new() { UniqueKey = "all" });
         JobBatch nested = Start(new() { Batch = batch });
-        _world.Call(0, c => c.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail(new string('x', 4_000)), 300), _ => new() { Batch = batch }));
+        IEnumerable<Mail> mails = Enumerable.Repeat(new Mail(new string('x', 4_000)), 300);
+        _world.Call(0, c => c.Jobs.EnqueueManyAsync(mails, _ => new() { Batch = batch }));
         _world.Enqueue("nested", new EnqueueOptions { Batch = nested });
         _world.RunFor(1);
         Assert.Equal(301, GetProgress(batch)!.Pending);
@@ -73,7 +74,7 @@ public sealed class JobBatchHandleTests : IDisposable
     }
 
     private JobBatch Start(EnqueueOptions options) =>
-        _world.Call(0, c => c.Services.GetRequiredService<IJobBatches>().StartAsync(new Mail("final"), options));
+        _world.Call(0, c => c.Batches.StartAsync(new Mail("final"), options));
 
     private JobChangeOutcome Cancel(JobBatch batch) => _world.Call(0, _ => batch.CancelAsync());
 

@@ -45,7 +45,7 @@ public sealed class JobCancellationReasonTests : IDisposable
     {
         _world.OnMail = static run => run.WorkAsync(100);
         var options = new JobScheduleOptions { Overlap = OverlapPolicy.Replace };
-        _world.Start(hosts: 1).Call(0, c => c.Services.GetRequiredService<IJobSchedules>().SetAsync("s", "*/5 * * * * *", new Mail("a"), options));
+        _world.Start(hosts: 1).Call(0, c => c.Schedules.SetAsync("s", "*/5 * * * * *", new Mail("a"), options));
 
         _world.Until(() => _world.Mails.Count == 2);
 
@@ -77,11 +77,15 @@ public sealed class JobCancellationReasonTests : IDisposable
         return _world.Mails[0];
     }
 
-    private void Cancel(MailRun run) => _world.Call(0, c => c.Services.GetRequiredService<IJobManager>().CancelAsync(run.Attempt.JobId));
+    private void Cancel(MailRun run) => _world.Call(0, c => c.Manager.CancelAsync(run.Attempt.JobId));
 
     private sealed class UnlinkedTimeout(SimulatedMachine machine) : JobMiddleware
     {
-        public override async Task HandleAsync(JobContext context, Func<JobContext, CancellationToken, Task> next, CancellationToken cancellationToken)
+        public override async Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
         {
             using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), machine.Host.Time);
             await next(context, timeout.Token);

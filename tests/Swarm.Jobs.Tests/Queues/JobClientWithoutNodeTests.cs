@@ -19,7 +19,7 @@ public sealed class JobClientWithoutNodeTests : IDisposable
     public async Task Client_EnqueuesAndReadsStates_ButNothingElse_UntilItIsRevoked()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>();
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJob<Mail, Handler>();
         using IHost host = builder.Build();
         await host.StartAsync();
         SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
@@ -29,17 +29,17 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             .AddJobSender<Mail>()
             .Services.BuildServiceProvider();
         IJobClient jobs = program.GetRequiredService<IJobClient>();
-        JobQueue mails = program.GetRequiredService<JobQueues>().GetQueue<Mail>();
+        IJobManager manager = program.GetRequiredService<IJobManager>();
         await using SwarmClient other = SwarmClient.Connect(file);
 
         IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(
             Enumerable.Range(0, 50).Select(static i => new Mail($"{i % 49}")),
-            static m => new() { Id = m.To }
+            static m => new() { UniqueKey = m.To }
         );
-        await host.Services.GetRequiredService<JobQueues>().GetQueue<Mail>().WaitAsync("7");
+        await host.Services.GetRequiredService<IJobManager>().WaitAsync("mail:7");
 
         Assert.Equal(EnqueueOutcome.AlreadyExists, results[^1].Outcome);
-        Assert.Equal(JobState.Succeeded, (await mails.FindAsync("7"))!.State);
+        Assert.Equal(JobState.Succeeded, (await manager.FindAsync("mail:7"))!.State);
         var get = new ClaimCommands
         {
             Commands =
@@ -53,10 +53,11 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             },
         };
         Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Job.Result);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
-        await AssertDeniedAsync(() => mails.DeleteAsync("7"));
-        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { Id = "7", IfExists = ExistingJob.Replace }));
-        await AssertDeniedAsync(() => program.GetRequiredService<JobBatches>().CloseAsync(new JobReference("mail", "7")));
+        await AssertDeniedAsync(() => manager.WaitAsync("mail:7"));
+        await AssertDeniedAsync(() => manager.DeleteAsync("mail:7"));
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "7", OnConflict = OnConflict.Replace }));
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "7", UniqueUntil = UniqueUntil.Started }));
+        await AssertDeniedAsync(() => program.GetRequiredService<IJobBatches>().Get("mail:7").CloseAsync());
         await AssertDeniedAsync(() => program.GetRequiredService<IJobSchedules>().SetAsync("a", "@daily", new Mail("a")));
         await AssertDeniedAsync(() => other.Nodes.ListAsync());
         await AssertDeniedAsync(() => other.Work.ListAsync());
@@ -70,11 +71,11 @@ public sealed class JobClientWithoutNodeTests : IDisposable
     public async Task ClientThatMayOnlyRead_GetsNoDataOfJobs()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>();
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJob<Mail, Handler>();
         using IHost host = builder.Build();
         await host.StartAsync();
         SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
-        await host.Services.GetRequiredService<JobQueues>().EnqueueAndWaitAsync(new Mail("secret"), new() { Id = "a" });
+        await host.Services.GetRequiredService<IJobClient>().EnqueueAndWaitAsync(new Mail("secret"), new() { UniqueKey = "a" });
         await host.Services.GetRequiredService<IJobSchedules>().SetAsync("a", "@daily", new Mail("secret"));
         await using SwarmClient reader = SwarmClient.Connect(await admin.Clients.CreateAsync("reader", isReadOnly: true));
 
@@ -85,9 +86,10 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         static async Task<byte[][]> ReadAllAsync(SwarmClient client)
         {
             var control = new Api.Control.ControlClient(client.Invoker);
+            var history = new JobHistory.JobHistoryClient(client.Invoker);
             return
             [
-                (await client.JobHistory.GetJobAsync("mail", "a")).ToByteArray(),
+                (await history.GetJobAsync(new() { Work = "job/mail", Key = "a" })).ToByteArray(),
                 (await control.ListResourcesAsync(new())).ToByteArray(),
                 (await control.GetResourceAsync(new() { ResourceId = "job/mail/a" })).ToByteArray(),
             ];

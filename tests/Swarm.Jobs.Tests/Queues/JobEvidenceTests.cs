@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -61,7 +60,7 @@ public sealed class JobEvidenceTests : IDisposable
         _world.RunFor(5);
         UniqueUntil until = key is null ? UniqueUntil.Expired : UniqueUntil.Completed;
         string id = _world.Enqueue("first", new() { UniqueKey = key, UniqueUntil = until, Delay = TimeSpan.FromDays(1) }).Id;
-        _world.Call(0, c => deletes ? GetManager(c).DeleteAsync(id) : GetManager(c).CancelAsync(id));
+        _world.Call(0, c => deletes ? c.Manager.DeleteAsync(id) : c.Manager.CancelAsync(id));
         _world.RunFor(120);
 
         SwarmException error = _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("second"), new() { After = id }));
@@ -101,7 +100,7 @@ public sealed class JobEvidenceTests : IDisposable
         switch (outcome)
         {
             case JobAttemptOutcome.Canceled:
-                _world.Call(0, c => GetManager(c).CancelAsync(id));
+                _world.Call(0, c => c.Manager.CancelAsync(id));
                 break;
             case JobAttemptOutcome.Interrupted:
                 _world.Stop(_world.Mails[0].Host);
@@ -119,8 +118,6 @@ public sealed class JobEvidenceTests : IDisposable
         Assert.Equal(_world.Mails[0].Host.Name, attempts[^1].Host);
     }
 
-    private static IJobManager GetManager(Caller caller) => caller.Services.GetRequiredService<IJobManager>();
-
     private IReadOnlyList<JobAttemptInfo> GetAttempts(string id) =>
-        _world.Call(_world.Machines.IndexOf(_world.Leader), c => GetManager(c).GetAttemptsAsync(id))!;
+        _world.Call(_world.Machines.IndexOf(_world.Leader), c => c.Manager.GetAttemptsAsync(id))!;
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Manager;
+using HistoryClient = Swarm.Api.Ext.JobHistory.JobHistoryClient;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 using State = Swarm.Api.Ext.Claim.Types.State;
@@ -14,6 +16,7 @@ namespace Swarm.Jobs.Tests;
 public sealed class JobHistoryTests : IDisposable
 {
     private const long SmallMemory = 56L * 1024 * 1024;
+    private const uint PageSize = 100;
 
     private static readonly TimeSpan PastRetention = TimeSpan.FromMinutes(61);
 
@@ -35,7 +38,7 @@ public sealed class JobHistoryTests : IDisposable
         };
         _world.Start(hosts: 1).Call(0, static c => c.Mails.PauseAsync());
         long added = _world.Loop.Now.ToUnixTimeMilliseconds();
-        _world.Enqueue("ann", new() { Id = "a", Partition = "acme" });
+        _world.Enqueue("ann", new() { UniqueKey = "a", Partition = "acme" });
         _world.RunFor(5);
         _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(1);
@@ -65,8 +68,8 @@ public sealed class JobHistoryTests : IDisposable
     [InlineData(true, ClaimLimits.MaxHistoryDataBytes)]
     public void ArgumentsThatArePrivateOrLarge_LeaveTheClusterWithTheirJob(bool keeps, int length)
     {
-        _world.With(queue => queue.KeepsArgumentsInHistory = keeps).Start(hosts: 1);
-        _world.Enqueue(new string('x', length), new() { Id = "a" });
+        _world.With(job => job.KeepsArgumentsInHistory = keeps).Start(hosts: 1);
+        _world.Enqueue(new string('x', length), new() { UniqueKey = "a" });
         _world.RunFor(PastRetention);
 
         Assert.True(Get("a") is { HasData: false, Job: { State: State.Succeeded, Job.Arguments.IsEmpty: true } });
@@ -78,12 +81,12 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.OnMail = static _ => throw new PermanentJobException("no");
         _world.Application = static node =>
-            node.AddJobQueue<Mail, MailHandler>(static queue => queue.KeepsArgumentsInHistory = false)
+            node.AddJob<Mail, MailHandler>(static job => job.KeepsArgumentsInHistory = false)
                 .AddJobFailureHandler<Mail, Nothing>();
         _world.Start(hosts: 1).Enqueue("xxxxx", new());
         _world.RunFor(5);
 
-        Assert.Equal(1, Read(static history => history.GetReportAsync("mail.failed")).Queues[0].Total.Succeeded);
+        Assert.Equal(1, GetReport("job/mail.failed").Queues[0].Total.Succeeded);
         Assert.DoesNotContain(_world.State.ResourcesByKind(HistoryRecords.Kind), static r => r.Payload.Value.Span.IndexOf("xxxxx"u8) >= 0);
     }
 
@@ -127,7 +130,7 @@ public sealed class JobHistoryTests : IDisposable
         string trace = _world.Call(0, static async c =>
         {
             using Activity request = new Activity("request").Start();
-            await c.Jobs.EnqueueAsync(new Mail("a"), new() { Id = "a" });
+            await c.Jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "a" });
             return request.TraceId.ToHexString();
         });
         _world.RunFor(1);
@@ -168,7 +171,7 @@ public sealed class JobHistoryTests : IDisposable
         EnqueueMany(250);
         _world.RunFor(10);
 
-        ListJobCausesResponse found = Read(static history => history.ListCausesAsync());
+        ListJobCausesResponse found = ListCauses();
         Assert.Equal([499u, 1u], found.Causes.Select(static cause => cause.Count));
         Assert.InRange(found.Causes[0].LastMs - found.Causes[0].FirstMs, 59_000, 70_000);
         Assert.Equal("77", found.Causes[1].Example.Key);
@@ -202,8 +205,8 @@ public sealed class JobHistoryTests : IDisposable
         _world.Until(() => _world.Mails.Count == 1_500);
         _world.RunFor(2);
 
-        ListJobCausesResponse first = Read(static history => history.ListCausesAsync(limit: 1_000));
-        ListJobCausesResponse second = Read(static history => history.ListCausesAsync(offset: 1_000, limit: 1_000));
+        ListJobCausesResponse first = ListCauses(limit: 1_000);
+        ListJobCausesResponse second = ListCauses(offset: 1_000, limit: 1_000);
 
         Assert.Equal((1_500u, 1_500), (first.Total, first.Causes.Concat(second.Causes).DistinctBy(static cause => cause.Id).Count()));
     }
@@ -252,7 +255,7 @@ public sealed class JobHistoryTests : IDisposable
         {
             foreach (string id in EnqueueMany(count, id => new()
                     {
-                        Id = id,
+                        UniqueKey = id,
                         Partition = $"p{id[^1]}",
                         Delay = delay,
                     }))
@@ -287,14 +290,14 @@ public sealed class JobHistoryTests : IDisposable
             _world.Await(machine.Started);
         }
 
-        JobReport minutes = Read(static history => history.GetReportAsync("mail", periods: 30));
-        JobReport hours = Read(static history => history.GetReportAsync(periods: 744, byHour: true));
+        JobReport minutes = GetReport("job/mail", periods: 30);
+        JobReport hours = GetReport(periods: 744, byHour: true);
 
         Assert.Equal((30, 744), (minutes.Periods.Count, hours.Periods.Count));
         Assert.Equal([(18, 2), (9, 1)], minutes.Periods.Where(static p => p.Attempts > 0).Select(static p => (p.Succeeded, p.Failed)));
         Assert.True(hours.Periods[^1] is { Succeeded: 27, Failed: 3, Attempts: 30, DurationMs: 54_000, MaxDurationMs: 2_000 });
         Assert.Equal(27, List(new() { List = JobList.Succeeded }).Count);
-        Assert.Equal(3u, Assert.Single(Read(static history => history.ListCausesAsync()).Causes).Count);
+        Assert.Equal(3u, Assert.Single(ListCauses().Causes).Count);
     }
 
     // Hangfire#2253
@@ -304,12 +307,12 @@ public sealed class JobHistoryTests : IDisposable
         _world.Start(hosts: 1).Call(0, static c => c.Mails.PauseAsync());
         _world.RunFor(60);
         long added = _world.Loop.Now.ToUnixTimeMilliseconds();
-        EnqueueMany(30, static id => new() { Id = id, Partition = id.EndsWith('7') ? "small" : "large" });
+        EnqueueMany(30, static id => new() { UniqueKey = id, Partition = id.EndsWith('7') ? "small" : "large" });
         _world.RunFor(180);
-        JobReport waiting = Read(static history => history.GetReportAsync("mail", periods: 5));
+        JobReport waiting = GetReport("job/mail", periods: 5);
         _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(120);
-        JobReport empty = Read(static history => history.GetReportAsync("mail", periods: 4));
+        JobReport empty = GetReport("job/mail", periods: 4);
 
         Assert.Equal([0u, 30, 30, 30, 30], waiting.Periods.Select(static period => period.MaxWaiting));
         Assert.InRange(waiting.Queues[0].OldestMs - added, -1_000, 100);
@@ -326,11 +329,12 @@ public sealed class JobHistoryTests : IDisposable
         _world.OnMail = static run => run.To == "invoices" ? run.WorkAsync(7) : Task.CompletedTask;
         _world.Start(hosts: 1).Call(0, static c => c.Schedules.SetAsync("nightly", "1 0 * * *", new Mail("invoices")));
         _world.RunFor(90);
-        string manual = _world.Call(0, static c => c.Node.Client.Work.TriggerScheduleAsync("nightly"));
+        string manual = _world.Call(0, static c => c.Node.Client.Schedules.TriggerAsync("nightly")).Id["mail:".Length..];
         _world.Call(0, static c => c.Schedules.SetAsync("busy", "@every 1s", new Mail(new string('x', 1_500))));
         _world.RunFor(TimeSpan.FromMinutes(5));
 
-        IReadOnlyList<JobSchedule> schedules = Read(static history => history.ListSchedulesAsync());
+        var request = new ListSchedulesRequest { Limit = PageSize, WithRuns = true };
+        JobSchedule[] schedules = [.. Query(invoker => new Api.Ext.Claims.ClaimsClient(invoker).ListSchedulesAsync(request)).Schedules];
 
         Assert.Equal(10, schedules[0].LastRuns.Count);
         Assert.Equal(
@@ -347,15 +351,15 @@ public sealed class JobHistoryTests : IDisposable
     [Fact]
     public void JobsWithTheSameId_StayApart()
     {
-        _world.Start(hosts: 1).Enqueue("first", new() { Id = "a" });
+        _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "a" });
         _world.RunFor(PastRetention);
         long first = Get("a").Job.Job.AddedMs;
-        _world.Enqueue("second", new() { Id = "a" });
+        _world.Enqueue("second", new() { UniqueKey = "a" });
         _world.RunFor(1);
 
         Assert.Contains("second", Get("a").Job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal);
         Assert.Single(Get("a").Runs);
-        Assert.Contains("first", Read(h => h.GetJobAsync("mail", "a", first)).Job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains("first", Get("a", first).Job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal);
     }
 
     // Hangfire#1727
@@ -386,7 +390,7 @@ public sealed class JobHistoryTests : IDisposable
 
         Assert.Equal(3, _world.Mails.DistinctBy(static run => run.Host).Count());
         Assert.True(
-            Read(static history => history.GetReportAsync()).Queues[0].Total
+            GetReport().Queues[0].Total
                 is { DurationMs: 18_000, MaxDurationMs: 2_000, MaxWaitedMs: < 200 }
         );
     }
@@ -396,7 +400,7 @@ public sealed class JobHistoryTests : IDisposable
     {
         using var without = new ClaimWorld { MemoryLimit = SmallMemory };
         _world.MemoryLimit = SmallMemory;
-        _world.With(static queue => queue.Retention = TimeSpan.FromSeconds(1)).Start(hosts: 1);
+        _world.With(static job => job.Retention = TimeSpan.FromSeconds(1)).Start(hosts: 1);
         long tenth = new MemoryBudget(SmallMemory).Bytes / 10;
         for (int i = 0; i < 40; i++)
         {
@@ -406,7 +410,7 @@ public sealed class JobHistoryTests : IDisposable
         }
 
         Assert.InRange(HistoryBytes, tenth * 0.8, tenth);
-        Assert.Equal(2_000, Read(static history => history.GetReportAsync()).Queues[0].Total.Succeeded);
+        Assert.Equal(2_000, GetReport().Queues[0].Total.Succeeded);
         Assert.Equal(Fill(without.Start(hosts: 1)), Fill(_world));
 
         static int Fill(ClaimWorld world)
@@ -425,10 +429,11 @@ public sealed class JobHistoryTests : IDisposable
         const long Memory = 2 * SmallMemory;
         string[] names = [.. Enumerable.Range(0, 500).Select(static i => $"q{i}")];
         _world.MemoryLimit = Memory;
-        _world.Application = node => Array.ForEach(names, name => node.AddSchedule<Nothing>(name, "* * * * *"));
+        _world.Application = node =>
+            Array.ForEach(names, name => node.AddJobQueue(name).AddSchedule<Nothing>(name, "* * * * *", configure: o => o.Queue = name));
         _world.Start(hosts: 1).RunFor(TimeSpan.FromMinutes(12.5));
 
-        JobReport report = Read(static history => history.GetReportAsync());
+        JobReport report = GetReport();
 
         Assert.InRange(HistoryBytes, 1, new MemoryBudget(Memory).Bytes / 10);
         Assert.Equal(500, report.Queues.Count);
@@ -441,7 +446,7 @@ public sealed class JobHistoryTests : IDisposable
     public void History_NeedsNoLogEntry_AlsoWhenItIsFull()
     {
         _world.MemoryLimit = SmallMemory;
-        _world.With(static queue => queue.Retention = TimeSpan.FromSeconds(1)).Start(hosts: 1).RunFor(30);
+        _world.With(static job => job.Retention = TimeSpan.FromSeconds(1)).Start(hosts: 1).RunFor(30);
 
         ulong[] entries = [.. Enumerable.Range(0, 200).Select(_ => CountEntriesOfAJob())];
         ulong index = _world.State.Index;
@@ -470,8 +475,8 @@ public sealed class JobHistoryTests : IDisposable
         _world.Enqueue("new");
         _world.RunFor(5);
 
-        Assert.Equal(1, Read(static history => history.GetReportAsync(periods: 1_440)).Queues[0].Total.Succeeded);
-        Assert.Equal(2, Read(static history => history.GetReportAsync(periods: 72, byHour: true)).Queues[0].Total.Succeeded);
+        Assert.Equal(1, GetReport(periods: 1_440).Queues[0].Total.Succeeded);
+        Assert.Equal(2, GetReport(periods: 72, byHour: true).Queues[0].Total.Succeeded);
 
         _world.Application = static node => node.AddLocks();
         _world.Stop(_world.Machines[0]);
@@ -491,8 +496,8 @@ public sealed class JobHistoryTests : IDisposable
         _world.RunFor(PastRetention);
 
         Assert.Equal(
-            [" bill-acme", "key/tenant ACME", "job/mail order-acme-1"],
-            Read(static history => history.FindAsync("acme")).Select(static match => $"{match.Work} {match.Id}").Order()
+            [" bill-acme", "job/mail order-acme-1", "key/tenant ACME"],
+            Read(static history => history.ListMatchesAsync(new() { Text = "acme" })).Matches.Select(static m => $"{m.Work} {m.Id}").Order()
         );
     }
 
@@ -501,56 +506,61 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.Start(hosts: 1);
 
-        Assert.Equal("there is no job kind 'job/nope'", Fails(static h => h.GetReportAsync("nope")));
-        Assert.Equal("the number of periods must be from 1 to 1440", Fails(static h => h.GetReportAsync(periods: 1_441)));
-        Assert.Equal("the limit must be from 1 to 1000", Fails(static h => h.ListCausesAsync(limit: -1)));
-        Assert.EndsWith("or is older than the history", Fails(static h => h.GetJobAsync("mail", "a")), StringComparison.Ordinal);
+        Assert.Equal("there is no job kind 'job/nope'", Fails(() => GetReport("job/nope")));
+        Assert.Equal("the number of periods must be from 1 to 1440", Fails(() => GetReport(periods: 1_441)));
+        Assert.Equal("the limit must be from 1 to 1000", Fails(() => ListCauses(limit: 0)));
+        Assert.EndsWith("or is older than the history", Fails(() => Get("a")), StringComparison.Ordinal);
         Assert.EndsWith(
             "Begin with the first page",
-            Fails(static h =>
-                h.ListJobsAsync(
-                    new()
-                    {
-                        Work = "mail",
-                        List = JobList.Failed,
-                        PageToken = "x",
-                    }
-                )
-            ),
+            Fails(() => List(new() { List = JobList.Failed, PageToken = "x" })),
             StringComparison.Ordinal
         );
 
-        string Fails(Func<JobHistoryOperations, Task> call) => _world.Fails(0, c => call(c.Node.Client.JobHistory)).Message;
+        static string Fails(Action call) => Assert.ThrowsAny<SwarmException>(call).Message;
     }
 
     private ClaimWorld Start(int retries, int hosts = 1, int delaySeconds = 1) =>
         _world
-            .With(queue =>
-            {
-                queue.Concurrency = 50;
-                queue.Retry.MaxRetries = retries;
-                queue.Retry.Delay = TimeSpan.FromSeconds(delaySeconds);
-            })
+            .With(
+                job =>
+                {
+                    job.Retry.MaxRetries = retries;
+                    job.Retry.Delay = TimeSpan.FromSeconds(delaySeconds);
+                },
+                queue: static queue => queue.Concurrency = 50
+            )
             .Start(hosts);
 
     private string[] EnqueueMany(int count, Func<string, EnqueueOptions>? options = null)
     {
         string[] ids = [.. Enumerable.Range(0, count).Select(_ => $"{++_number}")];
         _world.Call(0, c =>
-            c.Jobs.EnqueueManyAsync(ids.Select(static id => new Mail(id)), m => options?.Invoke(m.To) ?? new() { Id = m.To })
+            c.Jobs.EnqueueManyAsync(ids.Select(static id => new Mail(id)), m => options?.Invoke(m.To) ?? new() { UniqueKey = m.To })
         );
         return ids;
     }
 
-    private T Read<T>(Func<JobHistoryOperations, Task<T>> call) =>
-        _world.Call(_world.Machines.FindLastIndex(static m => !m.IsOff), c => call(c.Node.Client.JobHistory));
+    private T Query<T>(Func<CallInvoker, AsyncUnaryCall<T>> call) =>
+        _world.Call(_world.Machines.FindLastIndex(static m => !m.IsOff), c =>
+            JobConnection.Create(c.Node.Client).ReadAsync((invoker, _) => call(invoker), default)
+        );
 
-    private JobDetails Get(string id) => Read(history => history.GetJobAsync("mail", id));
+    private T Read<T>(Func<HistoryClient, AsyncUnaryCall<T>> call) => Query(invoker => call(new HistoryClient(invoker)));
+
+    private JobReport GetReport(string work = "", uint periods = 60, bool byHour = false) =>
+        Read(history => history.GetReportAsync(new() { Work = work, Periods = periods, ByHour = byHour }));
+
+    private ListJobCausesResponse ListCauses(uint offset = 0, uint limit = PageSize) =>
+        Read(history => history.ListCausesAsync(new() { Offset = offset, Limit = limit }));
+
+    private JobDetails Get(string key, long addedMs = 0) =>
+        Read(history => history.GetJobAsync(new() { Work = "job/mail", Key = key, AddedMs = addedMs }));
 
     private List<string> List(ListJobsRequest request)
     {
         List<string> ids = [];
-        request.Work = "mail";
+        request.Work = "job/mail";
+        request.Limit = request.Limit == 0 ? PageSize : request.Limit;
         do
         {
             ListJobsResponse page = Read(history => history.ListJobsAsync(request));
@@ -560,10 +570,10 @@ public sealed class JobHistoryTests : IDisposable
         return ids;
     }
 
-    private sealed class Nothing : IJobHandler<EmptyJob>, IJobHandler<FailedJob<Mail>>
+    private sealed class Nothing : IJobHandler, IJobHandler<FailedJob<Mail>>
     {
         public Task HandleAsync(FailedJob<Mail> job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -14,9 +14,9 @@ public sealed class JobLimitTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Fact]
-    public void Total_HoldsOnAllHosts_AndAcrossAnElection()
+    public void MaxConcurrency_HoldsOnAllHosts_AndAcrossAnElection()
     {
-        Start(static limits => limits.Total = 4, seconds: 3);
+        Start(static limits => limits.MaxConcurrency = 4, seconds: 3);
         EnqueueMany(40, partition: null);
         _world.RunFor(4);
         Assert.Equal(JobWaitReason.Limit, _world.Find("39").WaitReason);
@@ -30,7 +30,7 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void PerPartition_APartitionAtItsLimit_HoldsUpNoOther()
     {
-        Start(static limits => limits.PerPartition = 2, seconds: 100);
+        Start(static limits => limits.MaxConcurrencyPerPartition = 2, seconds: 100);
         EnqueueMany(50, "a");
         EnqueueMany(50, "b");
         EnqueueMany(50, partition: null);
@@ -45,7 +45,7 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void RunningJobsAreCancelledOrLost_TheirPlacesBecomeFree_AndWaitingUsesNoRetry()
     {
-        Start(static limits => limits.Total = 1, seconds: 1_000);
+        Start(static limits => limits.MaxConcurrency = 1, seconds: 1_000);
         EnqueueMany(2, partition: null);
         _world.RunFor(1);
 
@@ -154,7 +154,7 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void Partitions_TakeTurns_AndANewOneWaitsForOneRound()
     {
-        Start(static limits => limits.Total = 1, seconds: 1);
+        Start(static limits => limits.MaxConcurrency = 1, seconds: 1);
         EnqueueMany(2_000, "a");
         EnqueueMany(2, "b");
         EnqueueMany(3, "c");
@@ -167,7 +167,7 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void ManyFreePlaces_AreSharedEqually()
     {
-        Start(static limits => limits.Total = 9, seconds: 100);
+        Start(static limits => limits.MaxConcurrency = 9, seconds: 100);
         _world.Call(0, static c => c.Mails.PauseAsync());
         Array.ForEach(["a", "b", "c"], partition => EnqueueMany(20, partition));
 
@@ -199,8 +199,8 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void LimitChangesInARollout_TheStrictestApplies_UntilItsLastHostHasGone()
     {
-        Start(static limits => limits.Total = 2, seconds: 1_000);
-        _world.With(static queue => queue.Limits.MaxConcurrency = 5);
+        Start(static limits => limits.MaxConcurrency = 2, seconds: 1_000);
+        _world.WithQueue(static queue => queue.Limits.MaxConcurrency = 5);
         EnqueueMany(20, partition: null);
 
         foreach (SimulatedMachine host in _world.Machines)
@@ -221,7 +221,14 @@ public sealed class JobLimitTests : IDisposable
     [Fact]
     public void ManyPartitions_AllRun_AndLeaveNothing()
     {
-        Start(static limits => (limits.PerPartition, limits.RatePerPartition) = (1, JobRate.PerSecond(1)), seconds: 0);
+        Start(
+            static limits =>
+            {
+                limits.MaxConcurrencyPerPartition = 1;
+                limits.RatePerPartition = JobRate.PerSecond(1);
+            },
+            seconds: 0
+        );
         IEnumerable<Mail> mails = Enumerable.Range(0, 3_000).Select(static i => new Mail($"{i}"));
 
         _world.Call(0, c => c.Jobs.EnqueueManyAsync(mails, static mail => new() { Partition = mail.To }));
@@ -238,7 +245,7 @@ public sealed class JobLimitTests : IDisposable
     {
         _world.OnMail = run => run.WorkAsync(seconds);
         _world
-            .With(queue =>
+            .WithQueue(queue =>
             {
                 queue.Concurrency = 50;
                 limits(queue.Limits);
@@ -249,7 +256,7 @@ public sealed class JobLimitTests : IDisposable
     private void EnqueueMany(int count, string? partition) =>
         _world.Call(0, c =>
             c.Jobs.EnqueueManyAsync(Enumerable.Range(0, count).Select(i => new Mail($"{partition}{i}")), mail =>
-                new() { Id = mail.To, Partition = partition }
+                new() { UniqueKey = mail.To, Partition = partition }
             )
         );
 }

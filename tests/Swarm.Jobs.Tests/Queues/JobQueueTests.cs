@@ -45,7 +45,7 @@ public sealed class JobQueueTests : IDisposable
     {
         _world.OnMail = static run => run.ReturnAsync(new string('x', 5_000));
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("the limit is 4096", error.Message, StringComparison.Ordinal);
         Assert.Single(_world.Mails);
@@ -54,7 +54,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void NewLeader_ReadsALongQueueInSteps_AndNoKeyStops()
     {
-        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Start().Call(0, static c => c.Manager.PauseKindAsync("mail"));
         _world.Call(0, static c => c.Keys.SetAsync(["a", "b", "c"]));
         _world.Call(0, static c => Enumerable.Range(0, 4_500).Select(i => c.Jobs.EnqueueAsync(new Mail($"{i}"))).ToArray()[^1]);
         var streams = new ClaimStreamsMachine();
@@ -75,14 +75,14 @@ public sealed class JobQueueTests : IDisposable
         Assert.Equal(["a", "b", "c", "d"], _world.Call(1, static c => c.Keys.ListAsync()));
         Assert.Equal(
             1_234,
-            _world.Call(1, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting, Limit = 1_234 })).Count
+            _world.Call(1, static c => c.Manager.ListAsync(new() { State = JobState.Waiting, Limit = 1_234 })).Count
         );
     }
 
     [Fact]
     public void Concurrency_LimitsEachHost()
     {
-        Start(static queue => queue.Concurrency = 2);
+        Start(queue: static queue => queue.Concurrency = 2);
         _world.OnMail = static run => run.WorkAsync(60);
 
         Enumerable.Range(0, 10).ToList().ForEach(i => Enqueue($"{i}"));
@@ -92,9 +92,9 @@ public sealed class JobQueueTests : IDisposable
     }
 
     [Fact]
-    public void SameId_RunsOnce_UntilTheRetentionHasEnded()
+    public void SameUniqueKey_RunsOnce_UntilTheRetentionHasEnded()
     {
-        Start(static queue => queue.Retention = TimeSpan.FromSeconds(20), hosts: 1);
+        Start(static job => job.Retention = TimeSpan.FromSeconds(20), hosts: 1);
 
         Enqueue("a");
         Enqueue("A");
@@ -117,27 +117,27 @@ public sealed class JobQueueTests : IDisposable
             return Task.CompletedTask;
         };
 
-        Assert.Equal("sent to ann", _world.Call(3, static c => c.Queues.EnqueueAndWaitAsync(new Mail("ann"))).Text);
+        Assert.Equal("sent to ann", _world.Call(3, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("ann"))).Text);
     }
 
     [Fact]
     public void FailingJob_BlocksNobody_BacksOff_AndStaysUntilItIsRetried()
     {
-        Start(static queue => (queue.Concurrency, queue.Retry.MaxRetries, queue.Retry.UseJitter) = (1, 3, false), hosts: 1);
+        Start(static job => (job.Retry.MaxRetries, job.Retry.UseJitter) = (3, false), static queue => queue.Concurrency = 1, hosts: 1);
         _world.OnMail = static run => run.To == "bad" ? throw new IOException("no such mailbox") : Task.CompletedTask;
 
         Enqueue("bad");
         Enqueue("good");
-        SwarmException error = _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("bad"));
+        SwarmException error = _world.Fails(0, static c => c.Manager.WaitAsync("mail:bad"));
 
-        Assert.Equal("the job 'bad' of the queue 'mail' has failed: IOException: no such mailbox", error.Message);
+        Assert.Equal("the job 'mail:bad' has failed: IOException: no such mailbox", error.Message);
         Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
         Assert.Equal(
             4,
-            Assert.Single(_world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Failed }))).Failures
+            Assert.Single(_world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Failed }))).Failures
         );
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("bad"));
+        _world.Call(0, static c => c.Manager.RetryAsync("mail:bad"));
         Wait("bad");
     }
 
@@ -178,7 +178,7 @@ public sealed class JobQueueTests : IDisposable
         MailRun first = StartOnWorker(static run => run.WorkAsync(20));
 
         _world.Kill(first.Host);
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("a"));
+        _world.Call(0, static c => c.Manager.RetryAsync("mail:a"));
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 5, 7);
         Wait("a");
@@ -215,7 +215,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void Timeout_CancelsTheAttempt_AndCountsAsAFailure()
     {
-        Start(static queue => queue.Timeout = TimeSpan.FromSeconds(2), hosts: 1);
+        Start(static job => job.Timeout = TimeSpan.FromSeconds(2), hosts: 1);
         _world.OnMail = static run => run.WorkAsync(60);
 
         Enqueue("slow");
@@ -224,7 +224,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.Equivalent(
             new
             {
-                Id = "slow",
+                Id = "mail:slow",
                 State = JobState.Waiting,
                 Failures = 1,
                 Error = new JobError
@@ -243,13 +243,13 @@ public sealed class JobQueueTests : IDisposable
     {
         MailRun run = StartOnWorker(static run => run.HangAsync(1_000));
 
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("a"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:a"));
         _world.RunFor(20);
 
         Assert.Equal(JobState.Running, Find("a").State);
-        Assert.Equal("the job 'a' of the queue 'mail' ignores its stop request", run.Host.Health.Description);
+        Assert.Equal("the job 'mail:a' ignores its stop request", run.Host.Health.Description);
         _world.Send(0, ClaimAction.Revoke, _world.Claims(Job)[0]);
-        Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("a")).Code);
+        Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Manager.WaitAsync("mail:a")).Code);
     }
 
     [Fact]
@@ -272,17 +272,17 @@ public sealed class JobQueueTests : IDisposable
     public void PauseDelayAndCancellation_SurviveAPowerFailure()
     {
         _world.Start();
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Delay = TimeSpan.FromSeconds(60) }));
         Enqueue("now");
         Enqueue("never");
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("never"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:never"));
 
         _world.Machines.ForEach(host => _world.Kill(host));
         _world.Machines.ForEach(host => _world.Start(host));
         _world.RunFor(30);
         Assert.Empty(_world.Mails);
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 29, 31);
         Assert.Equal(["now", "later"], Started);
@@ -307,26 +307,26 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void BadCalls_GetClearErrors()
     {
-        Start(static queue => queue.MaxJobs = 1, hosts: 1);
+        Start(static job => job.MaxJobs = 1, hosts: 1);
         _world.OnMail = static run => run.WorkAsync(60);
         Enqueue("a");
 
         Assert.StartsWith(
-            "the queue 'mail' is full: 0 waiting, 1 running",
+            "the job kind 'mail' is full: 0 waiting, 1 running",
             Assert.Throws<SwarmException>(() => Enqueue("b")).Message,
             StringComparison.Ordinal
         );
         Assert.Throws<ArgumentException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 270_000)))));
         Assert.Throws<ArgumentException>(() => Enqueue(""));
         Assert.Throws<InvalidOperationException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync("no job")));
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().DeleteAsync("a")).Code);
-        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("b")).Code);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Manager.DeleteAsync("mail:a")).Code);
+        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Manager.WaitAsync("mail:b")).Code);
     }
 
     [Fact]
     public void JobOfAnotherVersion_FailsWithTheReason()
     {
-        Start(static queue => queue.Retry.MaxRetries = 0, hosts: 1);
+        Start(static job => job.Retry.MaxRetries = 0, hosts: 1);
 
         _world.Send(
             0,
@@ -352,7 +352,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void LargeJobs_AreSplitIntoLogEntries()
     {
-        Start(static queue => queue.Concurrency = 100, hosts: 1);
+        Start(queue: static queue => queue.Concurrency = 100, hosts: 1);
         _world.OnMail = static run => run.Attempt.Number == 1 ? throw new IOException() : Task.CompletedTask;
 
         _world.Call(0, static c =>
@@ -392,32 +392,32 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void Options_OutOfRange_StopTheStart()
     {
-        var error = Assert.Throws<OptionsValidationException>(() => Start(static queue => queue.Concurrency = -1));
+        var error = Assert.Throws<OptionsValidationException>(() => Start(queue: static queue => queue.Concurrency = -1));
 
-        Assert.Equal("JobQueueOptions.Concurrency of 'Mail' is -1. Set a value from 0 to 10000.", error.Message);
+        Assert.Equal("JobQueueOptions.Concurrency of 'default' is -1. Set a value from 0 to 10000.", error.Message);
     }
 
-    private void Start(Action<JobQueueOptions> configure, int hosts = 3)
+    private void Start(Action<JobOptions>? job = null, Action<JobQueueOptions>? queue = null, int hosts = 3)
     {
-        _world.Application = node => node.AddJobQueue<Mail, MailHandler>(configure);
+        _world.Application = node => node.AddJob<Mail, MailHandler>(job).AddJobQueue("default", queue);
         _world.Start(hosts);
     }
 
     // Only the two workers run jobs, so their faults start no election.
     private MailRun StartOnWorker(Func<MailRun, Task> handle)
     {
-        Start(static queue => queue.Concurrency = 0);
-        Start(static _ => { }, hosts: 5);
+        Start(queue: static queue => queue.Concurrency = 0);
+        Start(hosts: 5);
         _world.OnMail = handle;
         Enqueue("a");
         _world.Until(() => _world.Mails.Count == 1);
         return _world.Mails[0];
     }
 
-    private void Enqueue(string id, string? group = null) =>
-        _world.Call(0, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group }));
+    private void Enqueue(string key, string? group = null) =>
+        _world.Call(0, c => c.Jobs.EnqueueAsync(new Mail(key), new() { UniqueKey = key, Group = group }));
 
-    private void Wait(string id) => _world.Call(0, c => c.Queues.GetQueue<Mail>().WaitAsync(id));
+    private void Wait(string key) => _world.Call(0, c => c.Manager.WaitAsync($"mail:{key}"));
 
-    private JobInfo Find(string id) => _world.Call(0, c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
+    private JobInfo Find(string key) => _world.Call(0, c => c.Manager.FindAsync($"mail:{key}"))!;
 }

@@ -23,7 +23,7 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void OnlyHost_StopsAtABreakpointForTenMinutes_NothingRestarts()
     {
-        _world.With(static queue => queue.Timeout = TimeSpan.FromMinutes(5));
+        _world.With(static job => job.Timeout = TimeSpan.FromMinutes(5));
         Action<ISwarmBuilder> jobs = _world.Application;
         _world.Application = node => jobs(node.AddReplicated<Idle>("idle"));
         _world.Start(hosts: 1).Enqueue("a");
@@ -104,7 +104,7 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void ThreeHostsAreCutOff_TheJobWaitsForTheirReturn_AndThenRuns()
     {
-        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
         for (int round = 1; round <= 3; round++)
         {
@@ -123,7 +123,7 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void ThreeHostsAreCutOff_ARetryCountsNoDeath_SoTheFirstOneDoesNotFailTheJob()
     {
-        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
         for (int round = 1; round <= 3; round++)
         {
@@ -132,7 +132,7 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(20);
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("a"));
+        _world.Call(0, static c => c.Manager.RetryAsync("mail:a"));
         _world.Until(() => _world.Mails.Count == 4);
         _world.Kill(LastHost);
         _world.Start(LastHost);
@@ -165,19 +165,20 @@ public sealed class LostHostTests : IDisposable
 
         _world.RunFor(120);
         Assert.StartsWith("3 processes have died", _world.Find("poison").Error?.Message, StringComparison.Ordinal);
-        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'poison' of the queue 'mail' has failed")));
-        Assert.Equal(8, _world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Succeeded })).Count);
+        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'mail:poison' has failed")));
+        Assert.Equal(8, _world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Succeeded })).Count);
     }
 
     [Fact]
     public void JobThatEndsTheOnlyHost_FailsAlone_AndAJobOfAnotherQueueSucceeds()
     {
-        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>().AddJobQueue<Parcel, ParcelHandler>();
+        _world.Application = static node =>
+            node.AddJob<Mail, MailHandler>().AddJobQueue("parcels").AddJob<Parcel, ParcelHandler>(static job => job.Queue = "parcels");
         _world.OnMail = static run => run.WorkAsync(run.To == "neighbour" ? 15 : 4);
         _world.Start(hosts: 1);
         _world.Enqueue("innocent-1");
         _world.Enqueue("innocent-2");
-        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Parcel("neighbour"), new() { Id = "neighbour" }));
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Parcel("neighbour"), new() { UniqueKey = "neighbour" }));
         _world.Enqueue("poison");
 
         for (int crashes = 1; crashes <= 3; crashes++)
@@ -282,9 +283,9 @@ public sealed class LostHostTests : IDisposable
     [InlineData("managers die")]
     public void LongJob_ContinuesThroughTwentySecondsWithoutALease_AndKeepsItsPlace(string kind)
     {
-        _world.With(static queue => queue.Concurrency = 0).Start();
-        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 4).Enqueue("long");
-        _world.With(static queue => queue.Concurrency = 0).Enqueue("next");
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 1).Start(hosts: 4).Enqueue("long");
+        _world.WithQueue(static queue => queue.Concurrency = 0).Enqueue("next");
         _world.RunFor(12);
 
         for (int round = 0; round < 3; round++)
@@ -354,9 +355,9 @@ public sealed class LostHostTests : IDisposable
         {
             await using IClusterLock held = await run.Caller.Locks.AcquireAsync("import");
             await Task.Delay(TimeSpan.FromSeconds(kind == "lock" ? 3_600 : 14), run.Host.Host.Time, kind == "lock" ? held.Lost : default);
-            await run.Caller.Queues.GetQueue<Mail>().FindAsync("long");
+            await run.Caller.Manager.FindAsync("mail:long");
         };
-        _world.With(static queue => queue.Retry.MaxRetries = 0).Start().Enqueue("long");
+        _world.With(static job => job.Retry.MaxRetries = 0).Start().Enqueue("long");
         _world.RunFor(12);
 
         _world.Machines.ForEach(host => _world.Network.Isolate(host.Name));
@@ -399,9 +400,9 @@ public sealed class LostHostTests : IDisposable
     public void OldHostsCannotReadAJob_TheNewHostGetsIt_WithAllItsRetries()
     {
         _world.OnMail = static run => run.WorkAsync(1);
-        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail", static queue => queue.Retry.MaxRetries = 0);
+        _world.Application = static node => node.AddJob<OldMail, OldHandler>("mail", static job => job.Retry.MaxRetries = 0);
         _world.Start(hosts: 2);
-        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 3);
+        _world.WithQueue(static queue => queue.Concurrency = 1).Start(hosts: 3);
 
         Enumerable.Range(0, 30).ToList().ForEach(i => _world.Enqueue($"{i}", host: 2));
 
@@ -413,9 +414,9 @@ public sealed class LostHostTests : IDisposable
     public void OldHosts_ThatForbidUnknownMembers_LeaveNewJobsToTheNewHost()
     {
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Application = static node => node.AddJobQueue<StrictMail, StrictHandler>("mail");
+        _world.Application = static node => node.AddJob<StrictMail, StrictHandler>("mail");
         _world.Start(hosts: 2);
-        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 3);
+        _world.WithQueue(static queue => queue.Concurrency = 1).Start(hosts: 3);
 
         Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}", host: 2));
 
@@ -425,9 +426,9 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void NoHostCanReadAJob_ItUsesItsRetries_AndIsInTheLog()
     {
-        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail", static queue => queue.Retry.MaxRetries = 3);
+        _world.Application = static node => node.AddJob<OldMail, OldHandler>("mail", static job => job.Retry.MaxRetries = 3);
         _world.Start(hosts: 2);
-        _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Enqueue("new", host: 2);
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start(hosts: 3).Enqueue("new", host: 2);
 
         _world.RunFor(60);
 
@@ -438,15 +439,15 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void ManyProcessesCouldNotReadAJob_TheListOfThemStopsGrowing_AndItUsesItsRetries()
     {
-        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail");
+        _world.Application = static node => node.AddJob<OldMail, OldHandler>("mail");
         _world.Start(hosts: 2);
-        _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Manager.PauseKindAsync("mail"));
         _world.Enqueue("new", host: 2);
         Claim claim = Stored;
         claim.Job.UnreadableBy.AddRange(Enumerable.Range(0, 64).Select(static i => $"process-{i}"));
         _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", tx => ClaimRecords.Write(tx, claim)));
 
-        _world.Call(2, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.Call(2, static c => c.Manager.ResumeKindAsync("mail"));
         _world.Until(() => Stored.Failures == 1);
 
         Assert.Equal(64, Stored.Job.UnreadableBy.Count);

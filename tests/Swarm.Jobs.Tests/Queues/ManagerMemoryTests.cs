@@ -15,7 +15,7 @@ public sealed class ManagerMemoryTests : IDisposable
     [Fact]
     public void Backlog_HasEnded_NoPartKeepsAStateWithIt()
     {
-        _world.Start().Call(0, static c => c.Mails.PauseAsync());
+        _world.Start().Call(0, static c => c.Manager.PauseKindAsync("mail"));
         EnqueueLargeJobs();
         _world.Stop(_world.Machines[2]);
         _world.Start(_world.Machines[2]);
@@ -23,7 +23,7 @@ public sealed class ManagerMemoryTests : IDisposable
         _world.TrustWorkers().RunFor(1);
         WeakReference[] states = ReferenceStates();
 
-        _world.Call(0, static c => c.Mails.ResumeAsync());
+        _world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
         _world.RunFor(10);
 
         // The history of watches keeps the last changes.
@@ -58,15 +58,15 @@ public sealed class ManagerMemoryTests : IDisposable
     [Fact]
     public void GroupAndPartition_CountWithTheirIndexes()
     {
-        _world.Start(hosts: 1).Call(0, static c => c.Mails.PauseAsync());
-        _world.Enqueue("a", new() { Id = "a" });
+        _world.Start(hosts: 1).Call(0, static c => c.Manager.PauseKindAsync("mail"));
+        _world.Enqueue("a", new() { UniqueKey = "a" });
         long plain = ClaimRecords.GetCounters(_world.State).JobBytes;
 
         _world.Enqueue(
             "b",
             new EnqueueOptions
             {
-                Id = "b",
+                UniqueKey = "b",
                 Group = "g",
                 Partition = "p",
             }

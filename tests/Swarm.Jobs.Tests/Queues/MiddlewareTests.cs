@@ -23,7 +23,7 @@ public sealed class MiddlewareTests : IDisposable
                 await using AsyncServiceScope request = c.Services.CreateAsyncScope();
                 request.ServiceProvider.GetRequiredService<Session>().Tenant = "acme";
                 Assert.Null(request.ServiceProvider.GetRequiredService<CurrentJob>().Attempt);
-                await request.ServiceProvider.GetRequiredService<JobSchedules>().SetAsync("s", "@every 5s", new Letter("planned"));
+                await request.ServiceProvider.GetRequiredService<IJobSchedules>().SetAsync("s", "@every 5s", new Letter("planned"));
                 await request.ServiceProvider.GetRequiredService<IJobClient>().EnqueueAsync(new Letter("a"), CancellationToken.None);
             });
 
@@ -51,7 +51,7 @@ public sealed class MiddlewareTests : IDisposable
 
         Assert.Throws<InvalidDataException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Letter("rejected"))));
         Assert.Empty(_world.Claims("job/letter"));
-        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Letter("broken"), new() { Id = "a" }));
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Letter("broken"), new() { UniqueKey = "a" }));
         _world.RunFor(1);
 
         Assert.Equal("InvalidDataException: in the attempt", Assert.Single(_world.Claims("job/letter")).Error);
@@ -61,7 +61,7 @@ public sealed class MiddlewareTests : IDisposable
     [Fact]
     public void Middleware_ReturnsNull_TheErrorNamesIt()
     {
-        _world.Application = static node => node.AddJobMiddleware<Careless>().AddJobQueue<Mail, MailHandler>();
+        _world.Application = static node => node.AddJobMiddleware<Careless>().AddJob<Mail, MailHandler>();
         _world.Start(hosts: 1).Enqueue("a");
         _world.RunFor(1);
 
@@ -76,7 +76,7 @@ public sealed class MiddlewareTests : IDisposable
         _world.Application = node =>
             node.AddJobMiddleware<TenantMiddleware>()
                 .AddJobMiddleware<Inner>()
-                .AddJobQueue<Letter, LetterHandler>()
+                .AddJob<Letter, LetterHandler>()
                 .Services.AddScoped<Session>()
                 .AddSingleton(_steps);
         return _world.Start(hosts: 1);
@@ -99,7 +99,7 @@ public sealed class MiddlewareTests : IDisposable
     {
         public override async Task<EnqueueResult> EnqueueAsync(
             EnqueueContext context,
-            Func<Task<EnqueueResult>> next,
+            Func<EnqueueContext, CancellationToken, Task<EnqueueResult>> next,
             CancellationToken cancellationToken
         )
         {
@@ -109,14 +109,20 @@ public sealed class MiddlewareTests : IDisposable
             await Task.Delay(delay, time, cancellationToken);
             context.Headers["tenant"] = session.Tenant;
             context.Options = context.Options with { Partition = session.Tenant };
-            return await next();
+            return await next(context, cancellationToken);
         }
 
-        public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
+        public override Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
         {
             steps.Add("outer");
-            session.Tenant = attempt.Headers["tenant"];
-            return job is Letter { To: "broken" } ? throw new InvalidDataException("in the attempt") : next();
+            session.Tenant = context.Attempt.Headers["tenant"];
+            return context.Job is Letter { To: "broken" }
+                ? throw new InvalidDataException("in the attempt")
+                : next(context, cancellationToken);
         }
     }
 
@@ -124,19 +130,27 @@ public sealed class MiddlewareTests : IDisposable
     {
         public override Task<EnqueueResult> EnqueueAsync(
             EnqueueContext context,
-            Func<Task<EnqueueResult>> next,
+            Func<EnqueueContext, CancellationToken, Task<EnqueueResult>> next,
             CancellationToken cancellationToken
-        ) => context.Options.Id == "null" ? Task.FromResult<EnqueueResult>(null!) : next();
+        ) => context.Options.UniqueKey == "null" ? Task.FromResult<EnqueueResult>(null!) : next(context, cancellationToken);
 
-        public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken) => null!;
+        public override Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        ) => null!;
     }
 
     private sealed class Inner(List<string> steps) : JobMiddleware
     {
-        public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
+        public override Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
         {
             steps.Add("inner");
-            return next();
+            return next(context, cancellationToken);
         }
     }
 

@@ -33,19 +33,20 @@ public sealed class RealHostJobTests : IDisposable
         const int Count = 60;
         using var allRun = new CountdownEvent(Count);
         using IHost host = Build(node =>
-            node.AddJobQueue<Work, Blocker>(static queue => (queue.UseDedicatedThreads, queue.Concurrency) = (true, Count))
+            node.AddJob<Work, Blocker>(static job => job.UseDedicatedThreads = true)
+                .AddJobQueue("default", static queue => queue.Concurrency = Count)
                 .AddJobMiddleware<Yielder>()
                 .Services.AddSingleton(allRun)
         );
         await host.StartAsync();
-        JobQueues queues = host.Services.GetRequiredService<JobQueues>();
+        IJobClient jobs = host.Services.GetRequiredService<IJobClient>();
 
         JobResult[] results = await Task.WhenAll(
-            Enumerable.Range(0, Count).Select(i => queues.EnqueueAndWaitAsync(new Work(), new() { Id = $"{i}" }))
+            Enumerable.Range(0, Count).Select(i => jobs.EnqueueAndWaitAsync(new Work(), new() { UniqueKey = $"{i}" }))
         );
 
         Assert.All(results, static result => Assert.Equal("pool: False, ambient: ", result.Text));
-        Assert.Contains("JobQueue=work JobId=7 JobAttempt=1", _log.Scopes);
+        Assert.Contains("JobQueue=default JobId=work:7 JobAttempt=1 JobKind=work", _log.Scopes);
         await host.StopAsync();
     }
 
@@ -56,19 +57,31 @@ public sealed class RealHostJobTests : IDisposable
     public void NamedOptions_IgnoreCase_AndThoseWithoutANameAreDefaults(string name)
     {
         using IHost host = Build(node =>
-            node.AddJobQueue<Work, Blocker>(static queue => queue.MaxJobs = 5)
-                .Services.Configure<JobQueueOptions>(name, static queue => queue.Concurrency = 1)
-                .Configure<JobQueueOptions>(static queue => queue.MaxJobs = 9)
+            node.AddJob<Work, Blocker>(static job => job.MaxJobs = 5)
+                .Services.Configure<JobOptions>(name, static job => job.Retry.MaxRetries = 1)
+                .Configure<JobOptions>(static job => job.MaxJobs = 9)
         );
 
-        Assert.True(GetOptions(host) is { Concurrency: 1, MaxJobs: 5 });
+        Assert.True(GetOptions(host) is { Retry.MaxRetries: 1, MaxJobs: 5 });
+    }
+
+    [Theory]
+    [InlineData("Default")]
+    [InlineData("")]
+    public void NamedQueueOptions_IgnoreCase_AndThoseWithoutANameAreDefaults(string name)
+    {
+        using IHost host = Build(node =>
+            node.AddJob<Work, Blocker>().Services.Configure<JobQueueOptions>(name, static queue => queue.Concurrency = 1)
+        );
+
+        Assert.Equal(1u, host.Services.GetServices<ClaimWork>().Single().Offer.Concurrency);
     }
 
     [Fact]
     public void NamedOptions_ForAnUnknownName_StopTheStart()
     {
         using IHost host = Build(static node =>
-            node.AddJobQueue<Work, Blocker>("payments").Services.Configure<JobQueueOptions>("Work", static _ => { })
+            node.AddJob<Work, Blocker>("payments").Services.Configure<JobOptions>("Work", static _ => { })
         );
 
         Assert.EndsWith(
@@ -81,9 +94,9 @@ public sealed class RealHostJobTests : IDisposable
     [Fact]
     public void Options_ChangeAfterTheStart_HaveNoEffect()
     {
-        JobQueueOptions captured = null!;
-        using IHost host = Build(node => node.AddJobQueue<Work, Blocker>(queue => captured = queue));
-        JobQueueOptions used = GetOptions(host);
+        JobOptions captured = null!;
+        using IHost host = Build(node => node.AddJob<Work, Blocker>(job => captured = job));
+        JobOptions used = GetOptions(host);
 
         (captured.Timeout, captured.Retry.MaxRetries) = (TimeSpan.Zero, 0);
 
@@ -93,8 +106,11 @@ public sealed class RealHostJobTests : IDisposable
     [Fact]
     public void Read_KnowsEachOption()
     {
-        JobQueueOptions options = Read(("timeout", "30s"), ("Retry:Delays", "1s,00:02:00"), ("Limits:RatePerPartition", "5/1m"));
+        JobOptions options = Read(("timeout", "30s"), ("Retry:Delays", "1s,00:02:00"), ("Queue", "media"), ("FormerNames", "a,b"));
+        JobQueueOptions queue = ReadQueue(("Limits:RatePerPartition", "5/1m"));
 
+        Assert.Equal("media", options.Queue);
+        Assert.Equal(["a", "b"], options.FormerNames);
         Assert.Equal(
             [30, 1, 120, 60],
             new[]
@@ -102,29 +118,33 @@ public sealed class RealHostJobTests : IDisposable
                 options.Timeout!.Value,
                 options.Retry.Delays[0],
                 options.Retry.Delays[1],
-                options.Limits.RatePerPartition!.Period,
+                queue.Limits.RatePerPartition!.Period,
             }.Select(static t => t.TotalSeconds)
         );
-        IEnumerable<string> paths = new[]
-        {
-            ("", typeof(JobQueueOptions)),
-            ("Retry:", typeof(JobRetryOptions)),
-            ("Limits:", typeof(JobLimitOptions)),
-        }.SelectMany(static group =>
-            group.Item2.GetProperties().Where(static p => p.SetMethod!.IsPublic).Select(p => group.Item1 + p.Name)
-        );
-        Assert.All(paths.Except(["Retry:DelayGenerator"]), static path =>
-            Assert.DoesNotContain("is unknown", Assert.Throws<SwarmException>(() => Read((path, "?"))).Message, StringComparison.Ordinal)
-        );
+        IEnumerable<string> jobPaths = GetPaths<JobOptions>("").Concat(GetPaths<JobRetryOptions>("Retry:"));
+        IEnumerable<string> queuePaths = GetPaths<JobQueueOptions>("").Concat(GetPaths<JobLimitOptions>("Limits:"));
+        Assert.All(jobPaths.Except(["Queue", "FormerNames", "Retry:DelayGenerator"]), static path => IsKnown(() => Read((path, "?"))));
+        Assert.All(queuePaths, static path => IsKnown(() => ReadQueue((path, "?"))));
+
+        static IEnumerable<string> GetPaths<T>(string prefix) =>
+            typeof(T).GetProperties().Where(static p => p.SetMethod is { IsPublic: true }).Select(p => prefix + p.Name);
+
+        static void IsKnown(Action read) =>
+            Assert.DoesNotContain("is unknown", Assert.Throws<SwarmException>(read).Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("MaxRetries", "0", "Use Retry:MaxRetries")]
     [InlineData("RetryDelay", "5s", "Use Retry:Delay")]
     [InlineData("Timeout", "30", "such as 90s")]
-    [InlineData("Limits:Rate", "5", "such as 5/1s")]
     public void Read_AWrongKeyOrValue_SaysWhatToDo(string key, string value, string expected) =>
         Assert.Contains(expected, Assert.Throws<SwarmException>(() => Read((key, value))).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("MaxConcurrency", "5", "Use Limits:MaxConcurrency")]
+    [InlineData("Limits:Rate", "5", "such as 5/1s")]
+    public void ReadQueue_AWrongKeyOrValue_SaysWhatToDo(string key, string value, string expected) =>
+        Assert.Contains(expected, Assert.Throws<SwarmException>(() => ReadQueue((key, value))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void Variable_WithOneUnderscore_StopsTheStart()
@@ -153,16 +173,24 @@ public sealed class RealHostJobTests : IDisposable
         );
     }
 
-    private static JobQueueOptions GetOptions(IHost host) => host.Services.GetServices<ClaimWork>().OfType<QueueWork>().Single().Options;
+    private static JobOptions GetOptions(IHost host) => host.Services.GetServices<ClaimWork>().OfType<QueueWork>().Single().Options;
 
-    private static JobQueueOptions Read(params (string Key, string Value)[] keys)
+    private static JobOptions Read(params (string Key, string Value)[] keys)
     {
-        var options = new JobQueueOptions();
-        options.Bind(
-            new ConfigurationBuilder().AddInMemoryCollection(keys.ToDictionary(static k => k.Key, static k => (string?)k.Value)).Build()
-        );
+        var options = new JobOptions();
+        options.Bind(ToConfiguration(keys));
         return options;
     }
+
+    private static JobQueueOptions ReadQueue(params (string Key, string Value)[] keys)
+    {
+        var options = new JobQueueOptions();
+        options.Bind(ToConfiguration(keys));
+        return options;
+    }
+
+    private static IConfiguration ToConfiguration((string Key, string Value)[] keys) =>
+        new ConfigurationBuilder().AddInMemoryCollection(keys.ToDictionary(static k => k.Key, static k => (string?)k.Value)).Build();
 
     private IHost Build(Action<ISwarmBuilder> add)
     {
@@ -185,10 +213,14 @@ public sealed class RealHostJobTests : IDisposable
 
     private sealed class Yielder : JobMiddleware
     {
-        public override async Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
+        public override async Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
         {
             await Task.Yield();
-            await next();
+            await next(context, cancellationToken);
         }
     }
 

@@ -31,7 +31,7 @@ public sealed class RetryTests : IDisposable
     public void JobsThatFailTogether_ReturnAtDifferentTimes()
     {
         _world.OnMail = static run => run.Attempt.Number == 1 ? throw new IOException() : Task.CompletedTask;
-        _world.With(static queue => queue.Retry.Delay = TimeSpan.FromSeconds(100)).Start(hosts: 1);
+        _world.With(static job => job.Retry.Delay = TimeSpan.FromSeconds(100)).Start(hosts: 1);
         _world.Call(0, static c => c.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail("a"), 100)));
 
         _world.RunFor(130);
@@ -46,12 +46,12 @@ public sealed class RetryTests : IDisposable
     public void Delays_TheFunctionComesFirst_ThenTheList_WhoseLastEntryRepeats()
     {
         _world.OnMail = static _ => throw new IOException("busy");
-        _world.With(static queue =>
+        _world.With(static job =>
         {
-            queue.Retry.UseJitter = false;
-            queue.Retry.MaxRetries = 5;
-            queue.Retry.Delays = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(7)];
-            queue.Retry.DelayGenerator = static failed =>
+            job.Retry.UseJitter = false;
+            job.Retry.MaxRetries = 5;
+            job.Retry.Delays = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(7)];
+            job.Retry.DelayGenerator = static failed =>
                 failed.RetryNumber switch
                 {
                     2 => TimeSpan.FromSeconds(failed.Exception.Message.Length),
@@ -64,7 +64,7 @@ public sealed class RetryTests : IDisposable
         _world.RunFor(60);
 
         Assert.Equal([1, 4, 7, 7, 7], Gaps);
-        Assert.Equal(1, _world.Logged("the DelayGenerator of the queue 'mail' has thrown"));
+        Assert.Equal(1, _world.Logged("the DelayGenerator of the job kind 'mail' has thrown"));
     }
 
     [Theory]
@@ -93,7 +93,7 @@ public sealed class RetryTests : IDisposable
                 4 => throw new IOException(),
                 _ => Task.CompletedTask,
             };
-        _world.With(static queue => (queue.Retry.MaxRetries, queue.Retry.UseJitter) = (1, false)).Start(hosts: 1);
+        _world.With(static job => (job.Retry.MaxRetries, job.Retry.UseJitter) = (1, false)).Start(hosts: 1);
 
         _world.Enqueue("a", new() { Headers = new Dictionary<string, string> { ["tenant"] = "x" } });
         _world.RunFor(100);
@@ -115,13 +115,13 @@ public sealed class RetryTests : IDisposable
         _world.Start();
 
         SwarmException error = _world.Fails(1, static c =>
-            c.Queues.EnqueueAndWaitAsync(new Mail("a"), new() { Id = "a" }, JobWaitUntil.FirstFailure)
+            c.Jobs.EnqueueAndWaitAsync(new Mail("a"), new() { UniqueKey = "a" }, JobWaitUntil.FirstFailure)
         );
 
         Assert.True(
             error is JobFailedException { Job: { State: JobState.Waiting, Failures: 1, Error.ExceptionType: "System.IO.IOException" } }
         );
-        _world.Call(1, static c => c.Mails.WaitAsync("a"));
+        _world.Call(1, static c => c.Manager.WaitAsync("mail:a"));
     }
 
     // bullmq#2774
@@ -137,7 +137,7 @@ public sealed class RetryTests : IDisposable
         _world.RunFor(10);
         Assert.Contains("holds up the other jobs of its group", _world.Machines[0].Health.Description, StringComparison.Ordinal);
 
-        _world.Call(0, static c => c.Mails.CancelAsync("first"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:first"));
         _world.RunFor(10);
         Assert.Equal(HealthStatus.Healthy, _world.Machines[0].Health.Status);
         Assert.Equal("second", Started.Last());
@@ -148,7 +148,7 @@ public sealed class RetryTests : IDisposable
     public void FailureHandler_RunsForEachCauseOfAFailure_WithItsOwnRetries()
     {
         _world.Application = static node =>
-            node.AddJobQueue<Mail, MailHandler>(static queue => queue.Retry.MaxRetries = 1).AddJobFailureHandler<Mail, Alarm>();
+            node.AddJob<Mail, MailHandler>(static job => job.Retry.MaxRetries = 1).AddJobFailureHandler<Mail, Alarm>();
         _world.OnMail = static run =>
             run.To switch
             {
@@ -173,9 +173,9 @@ public sealed class RetryTests : IDisposable
         _world.RunFor(30);
         string[] alarms =
         [
-            .. _world.Mails.Where(static run => run.Attempt is { Queue: "mail.failed", Number: 2 }).Select(static run => run.To),
+            .. _world.Mails.Where(static run => run.Attempt is { Kind: "mail.failed", Number: 2 }).Select(static run => run.To),
         ];
-        Assert.Equal(["alarm throws throws System.IO.IOException", "alarm poison poison "], alarms);
+        Assert.Equal(["alarm mail:throws throws System.IO.IOException", "alarm mail:poison poison "], alarms);
         Assert.Equal(JobState.Failed, _world.Find("throws").State);
     }
 
@@ -217,7 +217,7 @@ public sealed class RetryTests : IDisposable
         Assert.Equal(index, _world.State.Index);
         _world.Leader.Node.Life.Consensus!.StepDown();
         _world.RunFor(15);
-        Assert.Equal(0.5, Assert.Single(_world.Call(0, static c => c.Mails.ListAsync())).Progress?.Fraction);
+        Assert.Equal(0.5, Assert.Single(_world.Call(0, static c => c.Manager.ListAsync())).Progress?.Fraction);
         _world.RunFor(100);
         Assert.Null(_world.Find("a").Progress);
     }

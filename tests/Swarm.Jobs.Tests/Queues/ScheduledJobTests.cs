@@ -162,7 +162,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public void AnotherHostHasAQueueWithItsName_TheScheduleContinues_AndTakesNoJobOfThatQueue()
+    public void AnotherHostHasAKindWithItsName_TheScheduleContinues_AndTakesNoJobOfThatKind()
     {
         Start(EachMinute);
         _world.Application = static node => node.AddJob<Mail, MailHandler>("invoices");
@@ -175,7 +175,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public void AnotherHostHasAQueueWithItsName_WhoseJobNeedsNoArguments_ItTakesNoRun()
+    public void AnotherHostHasAKindWithItsName_WhoseJobNeedsNoArguments_ItTakesNoRun()
     {
         Start(EachMinute);
         _world.Application = static node => node.AddJob<Other, OtherHandler>("invoices");

@@ -67,7 +67,7 @@ public sealed class SharedQueueHostTests : IDisposable
 
     private sealed record Letter;
 
-    private sealed class LetterHandler(MailHandler mails) : IJobHandler<Letter>
+    private sealed class LetterHandler(IJobHandler<Mail> mails) : IJobHandler<Letter>
     {
         public Task HandleAsync(Letter job, JobAttempt attempt, CancellationToken cancellationToken) =>
             mails.HandleAsync(new Mail("letter"), attempt, cancellationToken);

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what an enqueue does with an id that its queue already has.</summary>
+/// <summary>Tests what an enqueue does with a unique key that its job kind already has.</summary>
 public sealed class UniqueJobTests : IDisposable
 {
     private readonly ClaimWorld _world = new();
@@ -15,12 +15,19 @@ public sealed class UniqueJobTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Theory]
-    [InlineData(ExistingJob.Keep, "kept kept kept kept kept")]
-    [InlineData(ExistingJob.ReplaceFailed, "kept kept Replaced kept Replaced")]
-    [InlineData(ExistingJob.KeepUntilEnded, "kept kept Replaced Replaced Replaced")]
-    [InlineData(ExistingJob.KeepWhileWaiting, "kept Added Replaced Replaced Replaced")]
-    [InlineData(ExistingJob.Replace, "Replaced Added Replaced Replaced Replaced")]
-    public void Enqueue_ForEachStateOfTheExistingJob_SaysWhatItDid_AndOnlyThenTheNewJobRuns(ExistingJob rule, string expected)
+    [InlineData(UniqueUntil.Expired, OnConflict.Keep, "kept kept kept kept kept")]
+    [InlineData(UniqueUntil.Failed, OnConflict.Keep, "kept kept Replaced kept Replaced")]
+    [InlineData(UniqueUntil.Completed, OnConflict.Keep, "kept kept Replaced Replaced Replaced")]
+    [InlineData(UniqueUntil.Started, OnConflict.Keep, "kept Added Replaced Replaced Replaced")]
+    [InlineData(UniqueUntil.Expired, OnConflict.Replace, "Replaced kept kept kept kept")]
+    [InlineData(UniqueUntil.Failed, OnConflict.Replace, "Replaced kept Replaced kept Replaced")]
+    [InlineData(UniqueUntil.Completed, OnConflict.Replace, "Replaced kept Replaced Replaced Replaced")]
+    [InlineData(UniqueUntil.Started, OnConflict.Replace, "Replaced Added Replaced Replaced Replaced")]
+    public void Enqueue_ForEachStateOfTheExistingJob_SaysWhatItDid_AndOnlyThenTheNewJobRuns(
+        UniqueUntil until,
+        OnConflict onConflict,
+        string expected
+    )
     {
         JobState[] states = Enum.GetValues<JobState>();
         _world.OnMail = static run => run.To == "Failed" ? throw new PermanentJobException() : run.WorkAsync(run.To == "Running" ? 5 : 0);
@@ -29,25 +36,26 @@ public sealed class UniqueJobTests : IDisposable
         {
             _world.Enqueue(
                 $"{state}",
-                new() { Id = $"{state}", Delay = TimeSpan.FromSeconds(state is JobState.Waiting or JobState.Cancelled ? 5 : 0) }
+                new() { UniqueKey = $"{state}", Delay = TimeSpan.FromSeconds(state is JobState.Waiting or JobState.Canceled ? 5 : 0) }
             );
         }
 
-        _world.Call(0, static c => c.Mails.CancelAsync("Cancelled"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:Canceled"));
         _world.RunFor(1);
 
-        EnqueueResult[] results = [.. states.Select(state => _world.Enqueue($"new {state}", new() { Id = $"{state}", IfExists = rule }))];
+        var rule = new EnqueueOptions { UniqueUntil = until, OnConflict = onConflict };
+        EnqueueResult[] results = [.. states.Select(state => _world.Enqueue($"new {state}", rule with { UniqueKey = $"{state}" }))];
         _world.RunFor(10);
 
         Assert.Equal(
             expected,
             string.Join(' ', results.Select(static r => r.Outcome == EnqueueOutcome.AlreadyExists ? "kept" : $"{r.Outcome}"))
         );
-        Assert.All(results, result =>
+        Assert.All(results, (result, i) =>
         {
             bool isKept = result.Outcome == EnqueueOutcome.AlreadyExists;
-            Assert.Equal(isKept ? result.Id : "", $"{result.ExistingState}");
-            Assert.Equal(isKept ? 0 : 1, _world.Starts($"new {result.Id}"));
+            Assert.Equal(isKept ? $"{states[i]}" : "", $"{result.ExistingState}");
+            Assert.Equal(isKept ? 0 : 1, _world.Starts($"new {states[i]}"));
         });
     }
 
@@ -62,8 +70,9 @@ public sealed class UniqueJobTests : IDisposable
                 $"{i}",
                 new()
                 {
-                    Id = "index",
-                    IfExists = ExistingJob.Replace,
+                    UniqueKey = "index",
+                    UniqueUntil = UniqueUntil.Started,
+                    OnConflict = OnConflict.Replace,
                     Delay = TimeSpan.FromSeconds(3),
                 }
             );
@@ -77,16 +86,16 @@ public sealed class UniqueJobTests : IDisposable
 
     // bullmq#4030
     [Fact]
-    public void KeepWhileWaiting_ManyCallsDuringARun_AddOneJob_ThatStartsAfterIt()
+    public void UniqueUntilStarted_ManyCallsDuringARun_AddOneJob_ThatStartsAfterIt()
     {
         _world.OnMail = static run => run.WorkAsync(5);
         _world.Start();
-        var options = new EnqueueOptions { Id = "scan", IfExists = ExistingJob.KeepWhileWaiting };
+        var options = new EnqueueOptions { UniqueKey = "scan", UniqueUntil = UniqueUntil.Started };
         _world.Enqueue("first", options);
         _world.RunFor(1);
 
         EnqueueResult[] results = [_world.Enqueue("second", options), _world.Enqueue("third", options)];
-        _world.Call(0, static c => c.Mails.WaitAsync("scan"));
+        _world.Call(0, static c => c.Manager.WaitAsync("mail:scan"));
 
         Assert.Equal([null, JobState.Waiting], results.Select(static result => result.ExistingState));
         Assert.Equal(["first", "second"], Started);
@@ -103,10 +112,10 @@ public sealed class UniqueJobTests : IDisposable
             await run.WorkAsync(2);
             _ = run.To == "second" ? 0 : throw new IOException();
         };
-        _world.Start(hosts: 1).Enqueue("first", new() { Id = "a" });
+        _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "a" });
         _world.RunFor(1);
 
-        _world.Enqueue("second", new() { Id = "a", IfExists = ExistingJob.Replace });
+        _world.Enqueue("second", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
         _world.RunFor(60);
 
         Assert.Equal(["first", "second"], Started);
@@ -117,12 +126,12 @@ public sealed class UniqueJobTests : IDisposable
     public void Cancel_AlsoCancelsTheSuccessor_ButALaterEnqueueRuns()
     {
         _world.OnMail = static run => run.HangAsync(5);
-        _world.Start(hosts: 1).Enqueue("first", new() { Id = "a" });
+        _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "a" });
         _world.RunFor(1);
-        _world.Enqueue("second", new() { Id = "a", IfExists = ExistingJob.Replace });
+        _world.Enqueue("second", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
 
-        _world.Call(0, static c => c.Mails.CancelAsync("a"));
-        EnqueueResult third = _world.Enqueue("third", new() { Id = "a", IfExists = ExistingJob.ReplaceFailed });
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:a"));
+        EnqueueResult third = _world.Enqueue("third", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Failed });
         _world.RunFor(20);
 
         Assert.Equal(EnqueueOutcome.Replaced, third.Outcome);
@@ -140,7 +149,8 @@ public sealed class UniqueJobTests : IDisposable
             Key = "a",
             Enqueue = new()
             {
-                IfExists = ClaimCommand.Types.IfExists.Replace,
+                UniqueUntil = ClaimCommand.Types.Uniqueness.Started,
+                ReplacesWaiting = true,
                 Job = new() { AddId = 7, Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") },
             },
         };
@@ -158,15 +168,17 @@ public sealed class UniqueJobTests : IDisposable
     [Fact]
     public void EnqueueMany_KeepsTheOrder_SaysWhichExisted_AndSharesEntriesOfTheLog()
     {
-        _world.Start().Enqueue("1500", new() { Id = "1500", Delay = TimeSpan.FromDays(1) });
-        _world.Call(0, static c => c.Mails.PauseAsync());
+        _world.Start().Enqueue("1500", new() { UniqueKey = "1500", Delay = TimeSpan.FromDays(1) });
+        _world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
         ulong before = _world.State.Index;
         Mail[] mails = [.. Enumerable.Range(0, 3_000).Select(static i => new Mail($"{i}"))];
 
-        IReadOnlyList<EnqueueResult> results = _world.Call(1, c => c.Jobs.EnqueueManyAsync(mails, static mail => new() { Id = mail.To }));
+        IReadOnlyList<EnqueueResult> results = _world.Call(1, c =>
+            c.Jobs.EnqueueManyAsync(mails, static mail => new() { UniqueKey = mail.To })
+        );
 
-        Assert.Equal(mails.Select(static mail => mail.To), results.Select(static result => result.Id));
-        Assert.Equal("1500", Assert.Single(results, static result => result.Outcome == EnqueueOutcome.AlreadyExists).Id);
+        Assert.Equal(mails.Select(static mail => $"mail:{mail.To}"), results.Select(static result => result.Id));
+        Assert.Equal("mail:1500", Assert.Single(results, static result => result.Outcome == EnqueueOutcome.AlreadyExists).Id);
         Assert.Equal(
             mails.Select(static mail => mail.To).Except(["1500"]),
             _world.Claims("job/mail").OrderBy(static job => job.Position).Select(static job => job.Key).Skip(1)
@@ -184,7 +196,7 @@ public sealed class UniqueJobTests : IDisposable
         string text = string.Concat(Enumerable.Repeat(part, count));
         _world.Start();
 
-        _world.Call(1, c => c.Queues.EnqueueAndWaitAsync(new Mail(text)));
+        _world.Call(1, c => c.Jobs.EnqueueAndWaitAsync(new Mail(text)));
 
         Assert.Equal([text], Started);
     }
@@ -198,7 +210,7 @@ public sealed class UniqueJobTests : IDisposable
             return Task.CompletedTask;
         };
 
-        JobResult result = _world.Start(hosts: 1).Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
+        JobResult result = _world.Start(hosts: 1).Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
         _world.RunFor(1);
 
         Assert.Equal(new Mail("Grüße"), result.Read<Mail>());
@@ -207,18 +219,23 @@ public sealed class UniqueJobTests : IDisposable
     }
 
     [Fact]
-    public void Wait_ForAJobWithoutAnId_FailsAtOnce()
+    public void Wait_ForAJobWithoutAUniqueKey_LastsUntilItIsCanceled()
     {
         string id = _world.Start(hosts: 1).Enqueue("a", new() { Delay = TimeSpan.FromDays(1) }).Id;
+        Task wait = _world.Begin(0, c => c.Manager.WaitAsync(id));
+        _world.RunFor(60);
+        Assert.False(wait.IsCompleted);
 
-        Assert.Equal(SwarmErrorCode.InvalidArgument, _world.Fails(0, c => c.Mails.WaitAsync(id)).Code);
+        _world.Call(0, c => c.Manager.CancelAsync(id));
+
+        Assert.Equal(SwarmErrorCode.Aborted, Assert.Throws<SwarmException>(() => _world.Await(wait)).Code);
     }
 
     [Fact]
     public void EnqueueAndWait_TheQuorumIsLost_SaysThatTheJobIsStored()
     {
         _world.Start();
-        Task call = _world.Begin(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a"), new() { Delay = TimeSpan.FromDays(1) }));
+        Task call = _world.Begin(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a"), new() { Delay = TimeSpan.FromDays(1) }));
         _world.RunFor(1);
 
         _world.Kill(_world.Machines[1]);
@@ -232,7 +249,7 @@ public sealed class UniqueJobTests : IDisposable
     {
         _world.Start(hosts: 1);
         _world.Enqueue("past", new() { RunAt = _world.Loop.Now.AddYears(-100) });
-        _world.Enqueue("later", new() { Id = "later", RunAt = _world.Loop.Now.AddYears(5) });
+        _world.Enqueue("later", new() { UniqueKey = "later", RunAt = _world.Loop.Now.AddYears(5) });
         _world.RunFor(1);
         _world.Stop(_world.Machines[0]);
 
@@ -250,16 +267,18 @@ public sealed class UniqueJobTests : IDisposable
     {
         EnqueueOptions[] invalid =
         [
-            new() { IfExists = ExistingJob.Replace },
+            new() { OnConflict = OnConflict.Replace },
+            new() { UniqueUntil = UniqueUntil.Started },
             new() { RunAt = DateTimeOffset.MaxValue },
             new() { RunAt = DateTimeOffset.UnixEpoch, Delay = TimeSpan.FromSeconds(1) },
             new() { Priority = (JobPriority)2 },
             new() { Partition = "" },
+            new() { After = "b" },
             new()
             {
-                Id = "a",
-                IfExists = ExistingJob.Replace,
-                After = new JobReference("mail", "b"),
+                UniqueKey = "a",
+                OnConflict = OnConflict.Replace,
+                After = "mail:b",
             },
             new() { Headers = new Dictionary<string, string> { ["large"] = new('x', 5_000) } },
         ];

@@ -30,7 +30,7 @@ public sealed class WaitingJobTests : IDisposable
         _world.RunFor(20);
         long idle = CountMessages();
 
-        Task<JobResult> wait = _world.Begin(Worker, static c => c.Queues.GetQueue<Mail>().WaitAsync("a"));
+        Task<JobResult> wait = _world.Begin(Worker, static c => c.Manager.WaitAsync("mail:a"));
         _world.RunFor(1);
 
         // A poll each 10 s would add 6 calls, each with a confirmation of the leadership.
@@ -57,10 +57,10 @@ public sealed class WaitingJobTests : IDisposable
         _world.OnMail = static run => run.ReturnAsync("sent");
         _world
             .Start(hosts: 4)
-            .Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Id = "a", Delay = TimeSpan.FromSeconds(20) }));
+            .Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "a", Delay = TimeSpan.FromSeconds(20) }));
         Task<JobResult>[] waits =
         [
-            .. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Queues.GetQueue<Mail>().WaitAsync("a"))),
+            .. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Manager.WaitAsync("mail:a"))),
         ];
         _world.RunFor(18);
 
@@ -75,7 +75,7 @@ public sealed class WaitingJobTests : IDisposable
                 _world.Network.Heal();
                 break;
             case "job is deleted":
-                _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteAsync("a"));
+                _world.Call(0, static c => c.Manager.DeleteAsync("mail:a"));
                 break;
             default:
                 _world.Kill(_world.Machines[0]);
@@ -99,9 +99,9 @@ public sealed class WaitingJobTests : IDisposable
     public void Caller_WaitsForAJobThatFails_GetsTheTypeOfItsException()
     {
         _world.OnMail = static _ => throw new IOException("no paper");
-        _world.With(static queue => queue.Retry.MaxRetries = 0).Start(hosts: 1);
+        _world.With(static job => job.Retry.MaxRetries = 0).Start(hosts: 1);
 
-        JobInfo job = Assert.IsType<JobFailedException>(_world.Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")))).Job;
+        JobInfo job = Assert.IsType<JobFailedException>(_world.Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")))).Job;
 
         Assert.Equal((JobState.Failed, 1, "System.IO.IOException"), (job.State, job.Failures, job.Error?.ExceptionType));
     }
@@ -109,9 +109,9 @@ public sealed class WaitingJobTests : IDisposable
     [Fact]
     public void EachJobThatWaits_SaysWhy()
     {
-        _world.With(static queue => queue.Concurrency = 2).Start(hosts: 1).Enqueue("first", group: "g");
+        _world.WithQueue(static queue => queue.Concurrency = 2).Start(hosts: 1).Enqueue("first", group: "g");
         _world.Enqueue("second", group: "g");
-        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Id = "later", Delay = TimeSpan.FromHours(1) }));
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { UniqueKey = "later", Delay = TimeSpan.FromHours(1) }));
         Assert.Equal([JobWaitReason.Group, JobWaitReason.Delay], ListReasons().Reverse());
 
         _world.Enqueue("other");
@@ -121,7 +121,7 @@ public sealed class WaitingJobTests : IDisposable
         Assert.Equal(JobWaitReason.Group, _world.Find("second").WaitReason);
         Assert.Contains(JobWaitReason.Group, ListReasons());
 
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Call(0, static c => c.Manager.PauseKindAsync("mail"));
         Assert.Equal([JobWaitReason.Paused], ListReasons().Distinct());
     }
 
@@ -129,7 +129,7 @@ public sealed class WaitingJobTests : IDisposable
     [Slow]
     public void NoHostHasTheHandler_After30Seconds_AllHostsSaySoOnce()
     {
-        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Stop(_world.AddHost());
         _world.Enqueue("a");
         _world.RunFor(25);
@@ -153,9 +153,9 @@ public sealed class WaitingJobTests : IDisposable
     [InlineData(false)]
     public void Handler_WaitsForItsFollower_OrForTheOnlyPlaceOfItsPartition_IsReported(bool follows)
     {
-        var options = new EnqueueOptions { After = follows ? new JobReference("mail", "a") : null };
-        _world.OnMail = run => run.Caller.Queues.EnqueueAndWaitAsync(new Mail("child"), options, run.Stop);
-        _world.With(queue => queue.Limits.PerPartition = follows ? null : 1).Start(hosts: 1).Enqueue("a");
+        var options = new EnqueueOptions { After = follows ? "mail:a" : null };
+        _world.OnMail = run => run.Caller.Jobs.EnqueueAndWaitAsync(new Mail("child"), options, run.Stop);
+        _world.WithQueue(queue => queue.Limits.MaxConcurrencyPerPartition = follows ? null : 1).Start(hosts: 1).Enqueue("a");
 
         _world.RunFor(15);
 
@@ -163,15 +163,15 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     [Theory]
-    [InlineData("child", 2, "all 2 handlers of the queue 'mail' on this host wait for jobs that need their places")]
+    [InlineData("child", 2, "all 2 handlers of the queue 'default' on this host wait for jobs that need their places")]
     [InlineData("child", 3, null)]
-    [InlineData("group", 9, "waits for the job 'child-a' of the queue 'mail', which cannot end before it does")]
-    [InlineData("itself", 9, "waits for the job 'a' of the queue 'mail', which cannot end before it does")]
+    [InlineData("group", 9, "waits for the job 'mail:child-a', which cannot end before it does")]
+    [InlineData("itself", 9, "waits for the job 'mail:a', which cannot end before it does")]
     [InlineData("lock", 9, "waits for the lock 'a', which it holds itself")]
     public void HandlersThatWaitForThemselves_AreReported(string kind, int concurrency, string? problem)
     {
         _world.OnMail = run => run.To.Length > 1 ? run.WorkAsync(3_600) : WaitAsync(run);
-        _world.With(queue => queue.Concurrency = concurrency).Start(hosts: 1).Enqueue("a", group: "a");
+        _world.WithQueue(queue => queue.Concurrency = concurrency).Start(hosts: 1).Enqueue("a", group: "a");
         _world.Enqueue("b", group: "b");
 
         _world.RunFor(15);
@@ -182,19 +182,20 @@ public sealed class WaitingJobTests : IDisposable
             problem is null || (health.Description!.Contains(problem, StringComparison.Ordinal) && _world.Logged(problem) == 1),
             health.Description
         );
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("a"));
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("b"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:a"));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:b"));
         _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
 
         async Task WaitAsync(MailRun run)
         {
             await run.WorkAsync(1);
             await using IClusterLock held = await run.Caller.Locks.AcquireAsync(run.To);
-            var child = new EnqueueOptions { Id = kind == "itself" ? run.To : $"child-{run.To}", Group = kind == "group" ? run.To : null };
+            string key = kind == "itself" ? run.To : $"child-{run.To}";
+            var child = new EnqueueOptions { UniqueKey = key, Group = kind == "group" ? run.To : null };
             await (
                 kind == "lock"
                     ? (Task)run.Caller.Locks.AcquireAsync(run.To, run.Stop)
-                    : run.Caller.Queues.EnqueueAndWaitAsync(new Mail("child"), child, run.Stop)
+                    : run.Caller.Jobs.EnqueueAndWaitAsync(new Mail("child"), child, run.Stop)
             );
         }
     }
@@ -203,8 +204,10 @@ public sealed class WaitingJobTests : IDisposable
     public void TwoJobsThatWaitForEachOther_AreReported()
     {
         _world.Application = static node =>
-            node.AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1).AddJobQueue<Letter, LetterHandler>();
-        _world.OnMail = static run => run.Caller.Queues.EnqueueAndWaitAsync(new Letter(), null, run.Stop);
+            node.AddJobQueue("mail", static queue => queue.Concurrency = 1)
+                .AddJob<Mail, MailHandler>(static job => job.Queue = "mail")
+                .AddJob<Letter, LetterHandler>();
+        _world.OnMail = static run => run.Caller.Jobs.EnqueueAndWaitAsync(new Letter(), null, run.Stop);
         _world.Start(hosts: 1).Enqueue("a");
 
         _world.RunFor(15);
@@ -231,14 +234,14 @@ public sealed class WaitingJobTests : IDisposable
 
     private IEnumerable<JobWaitReason> ListReasons() =>
         _world
-            .Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting }))
+            .Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Waiting }))
             .Select(static job => job.WaitReason);
 
     private sealed record Letter;
 
-    private sealed class LetterHandler(JobQueues queues) : IJobHandler<Letter>
+    private sealed class LetterHandler(IJobClient jobs) : IJobHandler<Letter>
     {
         public Task HandleAsync(Letter job, JobAttempt attempt, CancellationToken cancellationToken) =>
-            queues.EnqueueAndWaitAsync(new Mail("b"), null, cancellationToken);
+            jobs.EnqueueAndWaitAsync(new Mail("b"), null, cancellationToken);
     }
 }

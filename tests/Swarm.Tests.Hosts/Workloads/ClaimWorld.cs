@@ -19,7 +19,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
 {
     /// <summary>Gets or sets the work of the hosts that start from now on.</summary>
     public Action<ISwarmBuilder> Application { get; set; } =
-        static node => node.AddJobQueue<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+        static node => node.AddJob<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
 
     /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
     public long? MemoryLimit { get; set; }
@@ -117,26 +117,36 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
         return command;
     }
 
-    public string Enqueue(string id, string? group = null, int host = 0) =>
-        Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;
+    /// <summary>Enqueues a mail whose recipient is also its unique key, and returns the full job id.</summary>
+    public string Enqueue(string key, string? group = null, int host = 0) =>
+        Call(host, c => c.Jobs.EnqueueAsync(new Mail(key), new() { UniqueKey = key, Group = group })).Id;
 
     public EnqueueResult Enqueue(string to, EnqueueOptions options) =>
         Call(Machines.IndexOf(Leader), c => c.Jobs.EnqueueAsync(new Mail(to), options));
 
-    public JobInfo Find(string id) => Call(Machines.IndexOf(Leader), c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
+    /// <summary>Finds a stored mail by its key. Returns null if there is none, even if the history still has it.</summary>
+    public JobInfo Find(string key) => Call(Machines.IndexOf(Leader), c => c.Mails.FindAsync(key))!;
 
     public int Starts(string id) => Mails.Count(run => run.To == id);
 
-    /// <summary>Lets the next hosts run the job of mails with other options, and locks.</summary>
-    public ClaimWorld With(Action<JobQueueOptions> job, Action<IServiceCollection>? services = null)
+    /// <summary>Replaces the application for hosts that start later. Mails run in the default queue.</summary>
+    public ClaimWorld With(
+        Action<JobOptions>? job = null,
+        Action<IServiceCollection>? services = null,
+        Action<JobQueueOptions>? queue = null
+    )
     {
         Application = node =>
         {
-            node.AddJobQueue<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
+            node.AddJob<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
+            node.AddJobQueue(JobQueueOptions.DefaultName, queue);
             services?.Invoke(node.Services);
         };
         return this;
     }
+
+    /// <summary>Calls <see cref="With"/> with only queue options, so it also discards earlier job options.</summary>
+    public ClaimWorld WithQueue(Action<JobQueueOptions> queue) => With(queue: queue);
 
     public List<BackupPart> SaveBackup() => Call(0, static async c =>
         {
@@ -195,11 +205,9 @@ internal sealed record Caller(IServiceProvider Services)
 {
     public IJobClient Jobs => Services.GetRequiredService<IJobClient>();
 
-    public JobQueues Queues => Services.GetRequiredService<JobQueues>();
+    public IJobBatches Batches => Services.GetRequiredService<IJobBatches>();
 
-    public JobBatches Batches => Services.GetRequiredService<JobBatches>();
-
-    public JobQueue Mails => Queues.GetQueue<Mail>();
+    public MailJobs Mails => new(Manager);
 
     public IJobSchedules Schedules => Services.GetRequiredService<IJobSchedules>();
 
@@ -212,6 +220,39 @@ internal sealed record Caller(IServiceProvider Services)
     public ClaimRunner Runner => Services.GetRequiredService<ClaimRunner>();
 
     public SwarmNode Node => Services.GetRequiredService<SwarmNode>();
+}
+
+/// <summary>Manages the job kind "mail" by key. For a full job id, use <see cref="Caller.Manager"/>.</summary>
+internal sealed class MailJobs(IJobManager manager)
+{
+    private const string Kind = "mail";
+
+    /// <summary>Finds a stored mail, ignoring the history.</summary>
+    public async Task<JobInfo?> FindAsync(string key) => await manager.FindAsync(GetId(key)) is { IsArchived: false } job ? job : null;
+
+    public Task<IReadOnlyList<JobInfo>> ListAsync(JobListOptions? options = null) =>
+        manager.ListAsync((options ?? new()) with { Kind = Kind });
+
+    public Task<JobResult> WaitAsync(string key, JobWaitUntil until = JobWaitUntil.End) => manager.WaitAsync(GetId(key), until);
+
+    public Task<JobChangeOutcome> CancelAsync(string key) => manager.CancelAsync(GetId(key));
+
+    public Task<JobChangeOutcome> RetryAsync(string key) => manager.RetryAsync(GetId(key));
+
+    public Task<JobChangeOutcome> DeleteAsync(string key) => manager.DeleteAsync(GetId(key));
+
+    public Task<int> DeleteFailedAsync() => manager.DeleteFailedAsync(Kind);
+
+    public Task PauseAsync() => manager.PauseKindAsync(Kind);
+
+    public Task ResumeAsync() => manager.ResumeKindAsync(Kind);
+
+    private static string GetId(string key)
+    {
+        // A full id would match no job, and the test could pass by accident.
+        Assert.False(key.StartsWith($"{Kind}:", StringComparison.Ordinal), $"'{key}' is a job id. Pass its key, or use Caller.Manager.");
+        return JobId.Create(Kind, key);
+    }
 }
 
 internal sealed record Mail(string To);

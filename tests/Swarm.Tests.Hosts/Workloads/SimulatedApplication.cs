@@ -98,9 +98,9 @@ internal sealed class SimulatedApplication
         }
     }
 
-    private sealed class Invoices(Place place, TimeProvider time) : IJobHandler<EmptyJob>
+    private sealed class Invoices(Place place, TimeProvider time) : IJobHandler
     {
-        public async Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+        public async Task HandleAsync(JobAttempt attempt, CancellationToken cancellationToken)
         {
             await Task.Delay(TimeSpan.FromSeconds(3), time, cancellationToken);
             place.Application.CompletedTimes.Add(attempt.ScheduledAt);

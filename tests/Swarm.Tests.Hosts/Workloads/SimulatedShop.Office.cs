@@ -34,7 +34,7 @@ internal sealed partial class SimulatedShop
     private readonly HashSet<string> _promisedByTheClock = [];
     private readonly HashSet<string> _done = [];
     private readonly Dictionary<string, HashSet<string>> _membersOfBatch = [];
-    private readonly HashSet<string> _batchesWithCancelledJob = [];
+    private readonly HashSet<string> _batchesWithCanceledJob = [];
     private readonly Dictionary<string, long> _positions = [];
 
     // Pairs of jobs that become ready at the same time, and the first token of the one with the lower priority.
@@ -54,7 +54,7 @@ internal sealed partial class SimulatedShop
         Planned,
         Low,
         High,
-        Cancelled,
+        Canceled,
         Committed,
         RolledBack,
     }
@@ -78,7 +78,12 @@ internal sealed partial class SimulatedShop
             .AddJob<Call, CallHandler>(static job => job.Queue = PhoneQueue)
             .AddJob<Fax, FaxHandler>(static job => job.Queue = PhoneQueue)
             .AddJobFailureHandler<Call, FailedCallHandler>()
-            .AddJobQueue<Step, StepHandler>(static queue => queue.Retry.Delays = [TimeSpan.FromSeconds(1)])
+            .AddJobQueue("step")
+            .AddJob<Step, StepHandler>(static job =>
+            {
+                job.Queue = "step";
+                job.Retry.Delays = [TimeSpan.FromSeconds(1)];
+            })
             .AddJobMiddleware<Signature>();
         node.Services.AddHostedService<Clerk>();
     }
@@ -98,7 +103,7 @@ internal sealed partial class SimulatedShop
 
         if (_promised.Concat(WasClockSet ? [] : _promisedByTheClock).Except(_done).FirstOrDefault() is { } missing)
         {
-            return $"the job {missing} has not run: {ListClaims("job/").FirstOrDefault(job => job.Key == missing)}";
+            return $"the job {missing} has not run: {ListClaims("job/").FirstOrDefault(job => GetJobId(job) == missing)}";
         }
 
         return _syncRequested > _syncedSince ? $"no sync has begun after the request at {_syncRequested:HH:mm:ss.fff}" : null;
@@ -170,7 +175,7 @@ internal sealed partial class SimulatedShop
             case StepKind.Low or StepKind.High:
                 OnRaceStarted(step, attempt);
                 break;
-            case StepKind.Cancelled or StepKind.RolledBack:
+            case StepKind.Canceled or StepKind.RolledBack:
                 Require(false, $"{attempt.JobId} has started, although it was {step.Kind}");
                 break;
             case StepKind.Committed:
@@ -189,8 +194,8 @@ internal sealed partial class SimulatedShop
                     $"{attempt.JobId} counts {result.Succeeded} of {members.Count} jobs"
                 );
                 Require(
-                    result.Cancelled == (_batchesWithCancelledJob.Contains(attempt.JobId) ? 1 : 0),
-                    $"{attempt.JobId} counts {result.Cancelled} cancelled jobs"
+                    result.Canceled == (_batchesWithCanceledJob.Contains(attempt.JobId) ? 1 : 0),
+                    $"{attempt.JobId} counts {result.Canceled} canceled jobs"
                 );
                 break;
         }
@@ -229,21 +234,25 @@ internal sealed partial class SimulatedShop
     {
         public override Task<EnqueueResult> EnqueueAsync(
             EnqueueContext context,
-            Func<Task<EnqueueResult>> next,
+            Func<EnqueueContext, CancellationToken, Task<EnqueueResult>> next,
             CancellationToken cancellationToken
         )
         {
             context.Headers["signed"] = "yes";
-            return next();
+            return next(context, cancellationToken);
         }
 
-        public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
+        public override Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
         {
             branch.Shop.Require(
-                job is not (Call or Step or FailedJob<Call>) || attempt.Headers.ContainsKey("signed"),
-                $"{job} has lost its header"
+                context.Job is not (Call or Step or FailedJob<Call>) || context.Attempt.Headers.ContainsKey("signed"),
+                $"{context.Job} has lost its header"
             );
-            return next();
+            return next(context, cancellationToken);
         }
     }
 
@@ -297,9 +306,9 @@ internal sealed partial class SimulatedShop
             await branch.WorkAsync(2, cancellationToken);
             if (job.Kind == StepKind.ParentMember && attempt.Checkpoint.Length == 0)
             {
-                string child = $"{attempt.JobId}-child";
-                await jobs.EnqueueAsync(new Step(StepKind.Member), new() { Id = child, Batch = attempt.Batch }, cancellationToken);
-                shop._membersOfBatch[attempt.Batch!.Id].Add(child);
+                var options = new EnqueueOptions { UniqueKey = $"{attempt.UniqueKey}-child", Batch = attempt.Batch };
+                EnqueueResult child = await jobs.EnqueueAsync(new Step(StepKind.Member), options, cancellationToken);
+                shop._membersOfBatch[attempt.Batch!.Id].Add(child.Id);
                 await attempt.SaveCheckpointAsync("added", cancellationToken);
                 throw new JobDeferredException(branch.UpTo(2));
             }
@@ -317,14 +326,13 @@ internal sealed partial class SimulatedShop
     private sealed class Clerk(
         Branch branch,
         IJobClient jobs,
-        JobQueues queues,
-        JobBatches batches,
-        JobSchedules schedules,
+        IJobManager manager,
+        IJobBatches batches,
+        IJobSchedules schedules,
         IHostApplicationLifetime lifetime
     ) : SimulatedService
     {
         private readonly SimulatedShop _shop = branch.Shop;
-        private readonly JobQueue _steps = queues.GetQueue<Step>();
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
@@ -345,7 +353,18 @@ internal sealed partial class SimulatedShop
             }
         }
 
-        private async Task CallAsync(string id)
+        private static string GetStepId(string key) => JobId.Create("step", key);
+
+        // A job that has expired cannot be retried, so the caller must not expect it to run.
+        private async Task RetryAsync(string id)
+        {
+            if (await manager.RetryAsync(id) == JobChangeOutcome.NotFound)
+            {
+                throw new SwarmException(SwarmErrorCode.NotFound, $"the job '{id}' does not exist");
+            }
+        }
+
+        private async Task CallAsync(string key)
         {
             DateTimeOffset now = branch.Host.Loop.Now;
             Fax[] faxes = [new(now), new(now)];
@@ -355,134 +374,135 @@ internal sealed partial class SimulatedShop
             IReadOnlyList<EnqueueResult> called = await jobs.EnqueueManyAsync(calls, _ => CreateOptions());
             foreach (EnqueueResult result in faxed.Concat(called))
             {
-                _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a repeated call has changed the outcome of {id}");
+                _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a repeated call has changed the outcome of {key}");
                 _shop._promised.Add(result.Id);
             }
 
             EnqueueOptions CreateOptions()
             {
                 count++;
-                return new() { UniqueKey = $"{id}-{count}", Partition = count == faxes.Length + calls.Length ? id : BigTenant };
+                return new() { UniqueKey = $"{key}-{count}", Partition = count == faxes.Length + calls.Length ? key : BigTenant };
             }
         }
 
-        private async Task RunBatchAsync(string id)
+        private async Task RunBatchAsync(string key)
         {
-            HashSet<string> members = _shop._membersOfBatch[id] = [];
-            EnqueueResult batch = await batches.StartAsync(new Step(StepKind.EndOfBatch), new() { Id = id });
+            HashSet<string> members = _shop._membersOfBatch[GetStepId(key)] = [];
+            JobBatch batch = await batches.StartAsync(new Step(StepKind.EndOfBatch), new() { UniqueKey = key });
             for (int number = _shop._random.Next(3); number > 0; number--)
             {
                 var member = new Step(branch.OneIn(2) ? StepKind.ParentMember : StepKind.Member);
-                members.Add((await jobs.EnqueueAsync(member, new() { Id = $"{id}-{number}", Batch = batch })).Id);
+                members.Add((await jobs.EnqueueAsync(member, new() { UniqueKey = $"{key}-{number}", Batch = batch })).Id);
             }
 
             if (branch.OneIn(2))
             {
-                await CancelMemberAsync(batch);
+                await CancelMemberAsync(batch, $"{key}-late");
             }
 
-            await batches.CloseAsync(batch);
-            _shop._promised.Add(id);
+            await batch.CloseAsync();
+            _shop._promised.Add(GetStepId(key));
         }
 
-        private async Task CancelMemberAsync(EnqueueResult batch)
+        private async Task CancelMemberAsync(JobBatch batch, string key)
         {
-            string id = $"{batch.Id}-late";
             bool isRetried = branch.OneIn(2);
-            var job = new Step(isRetried ? StepKind.Member : StepKind.Cancelled);
+            var job = new Step(isRetried ? StepKind.Member : StepKind.Canceled);
             await jobs.EnqueueAsync(
                 job,
                 new()
                 {
-                    Id = id,
+                    UniqueKey = key,
                     Batch = batch,
                     RunAt = branch.Host.Loop.Now + Never,
                 }
             );
-            await _steps.CancelAsync(id);
+            await manager.CancelAsync(GetStepId(key));
             if (isRetried)
             {
-                _shop._membersOfBatch[batch.Id].Add(id);
-                await _steps.RetryAsync(id);
+                _shop._membersOfBatch[batch.Id].Add(GetStepId(key));
+                await RetryAsync(GetStepId(key));
             }
             else
             {
-                _shop._batchesWithCancelledJob.Add(batch.Id);
+                _shop._batchesWithCanceledJob.Add(batch.Id);
             }
         }
 
-        private async Task CancelAsync(string id)
+        private async Task CancelAsync(string key)
         {
             bool isRetried = branch.OneIn(2);
-            var options = new EnqueueOptions { Id = $"{id}-first", RunAt = branch.Host.Loop.Now + Never };
-            EnqueueResult first = await jobs.EnqueueAsync(new Step(isRetried ? StepKind.First : StepKind.Cancelled), options);
-            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { Id = id, After = first });
-            await _steps.CancelAsync(first.Id);
+            var options = new EnqueueOptions { UniqueKey = $"{key}-first", RunAt = branch.Host.Loop.Now + Never };
+            EnqueueResult first = await jobs.EnqueueAsync(new Step(isRetried ? StepKind.First : StepKind.Canceled), options);
+            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { UniqueKey = key, After = first.Id });
+            await manager.CancelAsync(first.Id);
             await Task.Delay(branch.UpTo(2), branch.Host.Time);
             if (isRetried)
             {
-                await _steps.RetryAsync(first.Id);
+                await RetryAsync(first.Id);
                 _shop._promised.Add(first.Id);
-                if (await _steps.FindAsync(id) is { State: JobState.Cancelled })
+                if (await manager.FindAsync(GetStepId(key)) is { State: JobState.Canceled, IsArchived: false })
                 {
-                    await _steps.RetryAsync(id);
-                    _shop._promised.Add(id);
+                    await RetryAsync(GetStepId(key));
+                    _shop._promised.Add(GetStepId(key));
                 }
             }
         }
 
-        private async Task RaceAsync(string id)
+        private async Task RaceAsync(string key)
         {
             DateTimeOffset enqueued = branch.Host.Loop.Now;
             DateTimeOffset time = enqueued.AddSeconds(5);
-            Step[] pair = [new(StepKind.Low, id, time.ToUnixTimeMilliseconds()), new(StepKind.High, id, time.ToUnixTimeMilliseconds())];
+            Step[] pair = [new(StepKind.Low, key, time.ToUnixTimeMilliseconds()), new(StepKind.High, key, time.ToUnixTimeMilliseconds())];
             IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(pair, step => new()
                 {
-                    Id = $"{id}-{step.Kind}",
+                    UniqueKey = $"{key}-{step.Kind}",
                     RunAt = time,
                     Priority = step.Kind == StepKind.Low ? JobPriority.Low : JobPriority.High,
                 });
             _shop._promisedByTheClock.UnionWith(results.Select(static result => result.Id));
 
             // The clock of the leader decides whether both were stored before their time.
-            if (await _steps.FindAsync(results[0].Id) is { WaitReason: JobWaitReason.Delay })
+            if (await manager.FindAsync(results[0].Id) is { WaitReason: JobWaitReason.Delay })
             {
-                _shop._races[id] = (enqueued, null);
+                _shop._races[key] = (enqueued, null);
             }
         }
 
-        private async Task FollowAsync(string id)
+        private async Task FollowAsync(string key)
         {
-            EnqueueResult first = await jobs.EnqueueAsync(new Step(StepKind.First), new() { Id = branch.OneIn(2) ? $"{id}-first" : null });
+            var options = new EnqueueOptions { UniqueKey = branch.OneIn(2) ? $"{key}-first" : null };
+            EnqueueResult first = await jobs.EnqueueAsync(new Step(StepKind.First), options);
             await Task.Delay(branch.UpTo(2), branch.Host.Time);
-            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { Id = id, After = first });
-            _shop._promised.Add(id);
+            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { UniqueKey = key, After = first.Id });
+            _shop._promised.Add(GetStepId(key));
         }
 
-        private async Task SyncAsync(string id)
+        private async Task SyncAsync(string key)
         {
             DateTimeOffset requested = branch.Host.Loop.Now;
-            ExistingJob rule = branch.OneIn(2) ? ExistingJob.Replace : ExistingJob.KeepWhileWaiting;
+            OnConflict rule = branch.OneIn(2) ? OnConflict.Replace : OnConflict.Keep;
             await jobs.EnqueueAsync(
                 new Step(StepKind.Sync),
                 new()
                 {
-                    Id = "sync",
-                    IfExists = rule,
+                    UniqueKey = "sync",
+                    UniqueUntil = UniqueUntil.Started,
+                    OnConflict = rule,
                     Delay = branch.UpTo(1),
                 }
             );
             _shop._syncRequested = requested > _shop._syncRequested.GetValueOrDefault() ? requested : _shop._syncRequested;
         }
 
-        private Task ScheduleAsync(string id) =>
+        private Task ScheduleAsync(string key) =>
             branch.OneIn(2)
                 ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = OverlapPolicy.Allow })
                 : schedules.SetAsync(
                     "interval",
                     "@every 25s",
                     new Step(StepKind.Planned),
-                    new() { Missed = MisfirePolicy.RunAll, MaxMissed = 3 }
+                    new() { Misfire = MisfirePolicy.RunAll, MaxMisfires = 3 }
                 );
     }
 }

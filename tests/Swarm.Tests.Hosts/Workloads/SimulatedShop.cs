@@ -85,8 +85,19 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public void AddTo(ISwarmBuilder node)
     {
         node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
-        node.AddJobQueue<Order, OrderHandler>(static queue => (queue.Retry.Delay, queue.Retry.MaxRetries) = (TimeSpan.FromSeconds(1), 3))
-            .AddJobQueue<Report, ReportHandler>(static queue => queue.Retention = TimeSpan.FromSeconds(1))
+        node.AddJobQueue("order")
+            .AddJob<Order, OrderHandler>(static job =>
+            {
+                job.Queue = "order";
+                job.Retry.Delay = TimeSpan.FromSeconds(1);
+                job.Retry.MaxRetries = 3;
+            })
+            .AddJobQueue("report")
+            .AddJob<Report, ReportHandler>(static job =>
+            {
+                job.Queue = "report";
+                job.Retention = TimeSpan.FromSeconds(1);
+            })
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
             .AddKeyedWork<Device>("d")
@@ -105,14 +116,14 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     /// <summary>Enqueues a job that works for some time, and then perhaps ends its process.</summary>
     public static Task<EnqueueResult> EnqueueReportAsync(
         IServiceProvider host,
-        string id,
+        string key,
         TimeSpan time,
         bool crashes,
         TimeSpan delay = default,
         int bytes = 0
     ) =>
         host.GetRequiredService<IJobClient>()
-            .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
+            .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { UniqueKey = key, Delay = delay });
 
     /// <summary>Places a few orders now, so that a fault catches a call in flight.</summary>
     public async Task OrderWithoutIdsAsync(IServiceProvider host)
@@ -130,8 +141,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         }
     }
 
-    public static Task DeleteReportAsync(IServiceProvider host, string id) =>
-        host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
+    public static Task DeleteReportAsync(IServiceProvider host, string key) =>
+        host.GetRequiredService<IJobManager>().DeleteAsync(JobId.Create("report", key));
 
     /// <summary>Notes which processes have orders. The leader can give one to a process that has just died, and cannot know that it never ran.</summary>
     public void NoteHolders(StoreView state)
@@ -177,10 +188,10 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
         }
 
-        IEnumerable<string> givenUp = failed.Select(static c => c.Key);
+        IEnumerable<string> givenUp = failed.Select(GetJobId);
         if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
         {
-            return $"the accepted job {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
+            return $"the accepted job {lost} has not run: {Array.Find(claims, c => GetJobId(c) == lost)}";
         }
 
         if (
@@ -218,6 +229,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         string? wrong = _tenants.Keys.FirstOrDefault(tenant => _tenants[tenant] != stored.Contains($"key/tenant/{tenant}"));
         return wrong is null ? null : $"the last confirmed change of the tenant {wrong} is lost";
     }
+
+    private static string GetJobId(Claim claim) => $"{ClaimIds.GetName(claim.Work)}:{claim.Key}";
 
     // A fault can fill the memory of the cluster.
     private static bool IsUsual(Exception error) =>
@@ -262,8 +275,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private void OnAttempt(SimulatedHost host, JobAttempt attempt)
     {
         ClaimRun run = ((HostedAttempt)attempt).Run!;
-        _hostsOfJob.TryAdd(attempt.JobId, []);
-        _hostsOfJob[attempt.JobId].Add(host);
+        _hostsOfJob.TryAdd(attempt.UniqueKey, []);
+        _hostsOfJob[attempt.UniqueKey].Add(host);
         CrashRecord crashes = run.Claim.Crashes ?? new();
         Require(!NodesStay || crashes.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
         if (crashes.DeadLeaseIds.Count > 0)
@@ -402,7 +415,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     {
         public async Task HandleAsync(Report job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            using Holder holder = branch.Enter(attempt.JobId, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            using Holder holder = branch.Enter(attempt.UniqueKey, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             branch.Shop.OnAttempt(branch.Host, attempt);
             branch.Shop.Reports++;
             await Task.Delay(job.Time, branch.Host.Time, cancellationToken);
@@ -468,7 +481,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private sealed class Customers(
         Branch branch,
         IJobClient jobs,
-        JobQueues queues,
+        IJobManager manager,
         IKeySet<Tenant> tenants,
         IClusterLocks locks,
         ClaimRunner runner,
@@ -511,12 +524,13 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             string? group = branch.OneIn(2) ? $"{_group}-{_failures}" : null;
             var options = new EnqueueOptions
             {
-                Id = branch.OneIn(2) ? $"order-{number}" : null,
+                UniqueKey = branch.OneIn(2) ? $"order-{number}" : null,
                 Group = group,
                 Delay = branch.UpTo(branch.OneIn(4) ? 10 : 0),
             };
-            _shop._accepted.Add((await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options)).Id);
-            if (options.Id is { } id)
+            string id = (await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options)).Id;
+            _shop._accepted.Add(id);
+            if (options.UniqueKey is not null)
             {
                 _ = WaitAsync(id);
             }
@@ -527,7 +541,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             _shop._waits.Add((branch.Host, id));
             try
             {
-                await queues.GetQueue<Order>().WaitAsync(id, lifetime.ApplicationStopping);
+                await manager.WaitAsync(id, lifetime.ApplicationStopping);
                 _shop.Require(_shop._completed.Contains(id), $"the wait for {id} has ended before the job");
             }
             catch (Exception e)

@@ -83,8 +83,9 @@ internal sealed class JobHistoryService(
 
     public override Task<JobDetails> GetJob(GetJobRequest request, ServerCallContext context) => RunAsync(context, async (state, search) =>
         {
-            WorkStatus queue = GetQueue(state, request.Work);
             ClaimErrors.Require(ClaimIds.IsValidKey(request.Key), "the id of the job is not valid");
+            request = request.WithWork(await ResolveKindAsync(state, search, request));
+            WorkStatus queue = GetQueue(state, request.Work);
             Claim? stored = ClaimRecords.FindClaim(state, ClaimIds.Of(request.Work, request.Key));
             stored = stored is not null && (request.AddedMs == 0 || request.AddedMs == ClaimExplanation.GetAddedMs(stored)) ? stored : null;
             List<JobRun> runs = await search.FindRunsAsync(
@@ -120,6 +121,34 @@ internal sealed class JobHistoryService(
                     }
             )
         );
+
+    // A key identifies one job across all names of a renamed kind: the stored job, or else the newest one in the history.
+    private static async Task<string> ResolveKindAsync(StoreView state, JobSearch search, GetJobRequest request)
+    {
+        string[] names = [request.Work, .. KindDeclarations.GetOtherNames(request.Work, work => ClaimRecords.FindWork(state, work))];
+        if (names.Length == 1 || request.AddedMs != 0)
+        {
+            return request.Work;
+        }
+
+        if (Array.Find(names, work => ClaimRecords.FindClaim(state, ClaimIds.Of(work, request.Key)) is not null) is { } stored)
+        {
+            return stored;
+        }
+
+        string newest = request.Work;
+        long newestMs = 0;
+        foreach (string name in names)
+        {
+            if (await search.FindRunsAsync(name, request.Key, 0) is [var run, ..] && run.AddedMs > newestMs)
+            {
+                newest = name;
+                newestMs = run.AddedMs;
+            }
+        }
+
+        return newest;
+    }
 
     private static void RequireLimit(uint limit) =>
         ClaimErrors.Require(limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");

@@ -108,6 +108,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
         void Retain(ClaimCommand command)
         {
+            command.Enqueue.IsAwaited = true;
             if (command.Enqueue.Job.KeepMs == 0)
             {
                 command.Enqueue.Job.KeepMs = (long)ShortRetention.TotalMilliseconds;

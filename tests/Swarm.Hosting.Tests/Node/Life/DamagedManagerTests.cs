@@ -44,7 +44,7 @@ public sealed class DamagedManagerTests : IDisposable
         UntilHealthy();
         _world.Kill(intact);
         _world.RunFor(10);
-        Assert.Equal(20, _world.Call(1, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting })).Count);
+        Assert.Equal(20, _world.Call(1, static c => c.Mails.ListAsync(new() { State = JobState.Waiting })).Count);
         Assert.Equal((1, 1), (_world.Logged("The old files are in"), _world.Logged("has received the log again, and can vote")));
     }
 
@@ -223,7 +223,7 @@ public sealed class DamagedManagerTests : IDisposable
     // Stores 20 requests while the third manager is off.
     private (SimulatedMachine, SimulatedMachine, SimulatedMachine) StoreOnTwo(out SimulatedDisk earlierOfSecond)
     {
-        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        _world.Start().Call(0, static c => c.Mails.PauseAsync());
         _world.RunFor(1);
         _world.Kill(_world.Machines[2]);
         earlierOfSecond = _world.Machines[1].Directory.Disk.Copy(seed: 1);

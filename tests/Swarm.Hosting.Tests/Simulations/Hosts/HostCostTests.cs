@@ -133,7 +133,7 @@ public sealed class HostCostTests
         world.Application = static node =>
         {
             node.Services.AddSingleton<Starts>();
-            node.AddReplicated<Worker>("worker").AddLeaderOnly<Leader>().AddJobQueue<Mail, MailHandler>();
+            node.AddReplicated<Worker>("worker").AddLeaderOnly<Leader>().AddJob<Mail, MailHandler>();
         };
         world.Start(hosts);
         prepare?.Invoke(world);

@@ -197,7 +197,7 @@ public sealed class TwoClustersTests
                 Application = (node, pod) =>
                 {
                     node.Services.AddSingleton(new Place(this, pod, pod.Host));
-                    node.AddLeaderOnly<Leader>("leader").AddReplicated<Replica>("web", 2).AddJobQueue<Note, NoteHandler>();
+                    node.AddLeaderOnly<Leader>("leader").AddReplicated<Replica>("web", 2).AddJob<Note, NoteHandler>();
                 },
             };
 
@@ -273,7 +273,7 @@ public sealed class TwoClustersTests
             Call(pod, () =>
                 pod
                     .Program.Services.GetRequiredService<IJobClient>()
-                    .EnqueueAsync(new Note(), new() { Id = id, Delay = TimeSpan.FromDays(1) })
+                    .EnqueueAsync(new Note(), new() { UniqueKey = id, Delay = TimeSpan.FromDays(1) })
             );
         }
 

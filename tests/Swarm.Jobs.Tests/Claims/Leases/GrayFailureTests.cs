@@ -228,7 +228,7 @@ public sealed class GrayFailureTests
         async Task<TimeSpan> RunAsync(Caller caller)
         {
             DateTimeOffset start = world.Loop.Now;
-            await caller.Queues.EnqueueAndWaitAsync(new Mail(new string('x', bytes)));
+            await caller.Jobs.EnqueueAndWaitAsync(new Mail(new string('x', bytes)));
             return world.Loop.Now - start;
         }
     }

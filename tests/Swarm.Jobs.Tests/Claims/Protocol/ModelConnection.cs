@@ -2,6 +2,7 @@
 using System.Threading.Channels;
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -47,7 +48,7 @@ internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProv
         ITimer deadline = time.CreateTimer(
             _ => Fail(),
             null,
-            options.Deadline!.Value - time.GetUtcNow().UtcDateTime,
+            (options.Deadline - time.GetUtcNow().UtcDateTime) ?? Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan
         );
         CancellationTokenRegistration cancellation = options.CancellationToken.Register(Fail);
@@ -60,10 +61,27 @@ internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProv
 
         void Serve()
         {
-            Task call = request is ClaimCommands commands
-                ? leader.Service.Write(commands, CreateContext())
-                : leader.Service.Renew((RenewLeaseRequest)(object)request, CreateContext());
-            Respond(call, () => response.TrySetResult(((Task<TResponse>)call).Result), Fail);
+            Task call = request switch
+            {
+                ClaimCommands commands => leader.Service.Write(commands, CreateContext()),
+                RenewLeaseRequest renewal => leader.Service.Renew(renewal, CreateContext()),
+                GetJobRequest lookup => leader.History.GetJob(lookup, CreateContext()),
+                _ => throw new NotSupportedException($"the model does not serve {method.FullName}"),
+            };
+            Respond(call, () => response.TrySetResult(((Task<TResponse>)call).Result), () => Reject(call));
+        }
+
+        void Reject(Task call)
+        {
+            // A lookup that finds nothing is an answer, not a broken connection.
+            if (request is GetJobRequest && call.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.NotFound } missing)
+            {
+                response.TrySetException(missing);
+            }
+            else
+            {
+                Fail();
+            }
         }
 
         void Fail() => HasFailed |= response.TrySetException(new RpcException(new Status(StatusCode.Unavailable, "the call has failed")));

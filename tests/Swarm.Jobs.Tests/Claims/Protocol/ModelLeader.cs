@@ -48,6 +48,7 @@ internal sealed class ModelLeader : IProposer
         FeatureContext jobs = JobFeatureContext.Create(Writer);
         var leases = new LeaseRenewals(jobs, Host.Create("leases"), (_, _) => ReadAsync(CancellationToken.None), logger);
         Service = new ClaimService(jobs, leases, Host.Create("claims"), ReadAsync, logger);
+        History = new JobHistoryService(Service, jobs, Host.Create("job-history"), ReadAsync);
         Writer.Start();
         leases.Start();
         Service.Start();
@@ -60,6 +61,8 @@ internal sealed class ModelLeader : IProposer
     public StoreWriter Writer { get; }
 
     public ClaimService Service { get; }
+
+    public JobHistoryService History { get; }
 
     public bool HasQuorum { get; private set; } = true;
 

@@ -86,7 +86,7 @@ internal sealed class ProtocolWorld
             .AddSingleton<ExceptionText, SimulatedExceptionText>()
             .AddSingleton<IHostApplicationLifetime>(lifetime)
             .AddSingleton<SwarmNode>(new AbsentNode())
-            .AddSingleton(built => CreateRunner(host, [.. built.GetServices<ClaimWork>()], ids.NewId()));
+            .AddSingleton(built => CreateRunner(host, [.. ClaimRegistration.GetAllWork(built)], ids.NewId()));
         Shop.AddTo(new Builder(services));
         ServiceProvider provider = services.BuildServiceProvider();
         ClaimRunner runner = provider.GetRequiredService<ClaimRunner>();
