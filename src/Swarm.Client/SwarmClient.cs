@@ -79,9 +79,8 @@ public partial class SwarmClient : IAsyncDisposable
         : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-#pragma warning disable CS8618 // The test overrides the properties.
-    protected SwarmClient() { }
-#pragma warning restore CS8618
+    protected SwarmClient()
+        : this(acceptsIdPrefixes: false, TestDoubles.Invoker, time: null) { }
 
     private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
         : this(connection.Invoker, connection, time, callTimeout) { }

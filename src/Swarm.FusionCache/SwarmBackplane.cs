@@ -23,8 +23,8 @@ internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broad
         locks.RemoveOutdated = key => options.IncomingMessageHandler!(BackplaneMessage.CreateForEntryExpire("swarm", key, Now));
         _topic = broadcast.GetBinaryTopic($"fusion-cache/{options.ChannelName}");
         _subscription = _topic.Subscribe(
-            data => ReceiveAsync(data, options),
-            () => cache.ClearAsync(allowFailSafe: true, _onlyHere).AsTask()
+            (data, _) => ReceiveAsync(data, options),
+            token => cache.ClearAsync(allowFailSafe: true, _onlyHere, token).AsTask()
         );
     }
 

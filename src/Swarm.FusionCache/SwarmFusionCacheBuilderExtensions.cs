@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Swarm.FusionCache;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using ZiggyCreatures.Caching.Fusion;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -21,7 +22,7 @@ public static class SwarmFusionCacheBuilderExtensions
         string name = builder.CacheName;
         bool hasOwnLocker = builder.MemoryLocker is not null || builder.MemoryLockerFactory is not null;
         FusionCacheOptions? used = null;
-        builder.Services.AddSwarmBroadcast().TryAddKeyedSingleton<FactoryLocks>(name);
+        BroadcastRegistration.AddTo(builder.Services).TryAddKeyedSingleton<FactoryLocks>(name);
         Func<IServiceProvider, FactoryLocks> getLocks = services => services.GetRequiredKeyedService<FactoryLocks>(name);
         return builder
             .WithOptions(options =>

@@ -14,15 +14,17 @@ namespace Swarm.Jobs;
 /// </remarks>
 public class WorkOperations
 {
-    private readonly SwarmClient _client;
+    
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected WorkOperations()
-        : this(null!) { }
+         { }
 
-    internal WorkOperations(SwarmClient client) => _client = client;
+    internal WorkOperations(SwarmClient client) => Client = client;
 
-    private Claims.ClaimsClient ClaimsApi => new(_client.Invoker);
+    private SwarmClient Client => field ?? throw new NotSupportedException("This test double is not connected to a cluster. Override every member that the test uses.");
+
+    private Claims.ClaimsClient ClaimsApi => new(Client.Invoker);
 
     /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -221,7 +223,7 @@ public class WorkOperations
             request.States.Add(selected);
         }
 
-        return [.. await JobConnection.Create(_client).ListAsync(request, cancellationToken)];
+        return [.. await JobConnection.Create(Client).ListAsync(request, cancellationToken)];
     }
 
     private async Task<Claim> GetHeldLockAsync(WorkSummary locks, string name, CancellationToken cancellationToken)
@@ -259,5 +261,5 @@ public class WorkOperations
     }
 
     private Task<ClaimResult> ExecuteAsync(ClaimCommand command, CancellationToken cancellationToken) =>
-        JobConnection.Create(_client).SendAsync(command, cancellationToken);
+        JobConnection.Create(Client).SendAsync(command, cancellationToken);
 }

@@ -19,10 +19,6 @@ namespace Swarm.Hosting;
 /// </summary>
 public class SwarmNode : IAsyncDisposable
 {
-    private readonly NodeContext _context;
-    private readonly NodeTelemetry _telemetry;
-    private readonly NodeLifeRunner _life;
-    private readonly NodeStatusReader _status;
     private volatile IReadOnlyList<HostFeature> _features = [];
     private bool _isStarted;
     private Task? _stopped;
@@ -38,80 +34,82 @@ public class SwarmNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(dependencies);
         options.Validate();
 
-        _context = new NodeContext(options, dependencies);
-        _telemetry = new NodeTelemetry(this, dependencies.Meters);
-        _life = new NodeLifeRunner(_context, _telemetry.TaskStarts);
-        _status = new NodeStatusReader(_context, _life);
-        _telemetry.Observe();
-        dependencies.Manager.ForceNewCluster = () => _context.Mailbox.Post(RecoverAsync);
+        Context = new NodeContext(options, dependencies);
+        Telemetry = new NodeTelemetry(this, dependencies.Meters);
+        Life = new NodeLifeRunner(Context, Telemetry.TaskStarts);
+        StatusReader = new NodeStatusReader(Context, Life);
+        Telemetry.Observe();
+        dependencies.Manager.ForceNewCluster = () => Context.Mailbox.Post(RecoverAsync);
         if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException += _life.OnUnhandledException;
+            mailboxes.UnhandledException += Life.OnUnhandledException;
         }
     }
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-#pragma warning disable CS8618 // The test overrides the members that use these fields.
     protected SwarmNode() { }
-#pragma warning restore CS8618
 
     /// <summary>Gets the id of the node. Empty until it is known.</summary>
-    public virtual string NodeId => _context.Credentials.Current?.NodeId ?? "";
+    public virtual string NodeId => Context.Credentials.Current?.NodeId ?? "";
 
     /// <summary>Gets the id of the cluster. Empty until it is known.</summary>
-    public virtual string ClusterId => _context.Credentials.Current?.Organization ?? "";
+    public virtual string ClusterId => Context.Credentials.Current?.Organization ?? "";
 
     /// <summary>Gets the role in the certificate of the node.</summary>
-    public virtual NodeRole Role => _context.Credentials.Current?.Role ?? NodeRole.Worker;
+    public virtual NodeRole Role => Context.Credentials.Current?.Role ?? NodeRole.Worker;
 
     /// <summary>
     /// Gets the source of the node's credentials. It contains the new certificate after each renewal. When the node enters another cluster,
     /// it gets a new source.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual NodeCredentialsSource Credentials => _context.Credentials;
+    public virtual NodeCredentialsSource Credentials => Context.Credentials;
 
     /// <summary>Gets the manager part. Null on a worker, and while the manager part is not running.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual SwarmManager? Manager => _life.Manager;
+    public virtual SwarmManager? Manager => Life.Manager;
 
     /// <summary>
     /// Gets a client for the control API of the cluster. The application and its tasks can use it. On a manager, the client calls the
     /// manager in this process. On a worker, it calls any manager. The calls then fail with PermissionDenied unless the cluster allows them
     /// with the setting <see cref="WorkerClients.Label"/>. Nodes with <see cref="SwarmNodeOptions.Peers"/> need no setting.
     /// </summary>
-    public virtual SwarmClient Client => _life.Client;
+    public virtual SwarmClient Client => Life.Client;
 
     /// <summary>
     /// Gets the IP address or host name of this node for other nodes, without a port. It comes from the options, or from the call that
     /// created or joined the cluster. Empty if they contain no such address. Also known while the node is locked.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Addresses.Advertise, _context.Addresses.Listen);
+    public virtual string AdvertisedHost => NodeAddresses.FindHost(Context.Addresses.Advertise, Context.Addresses.Listen);
 
     /// <summary>Gets the current status of the node.</summary>
-    public virtual SwarmNodeStatus Status => _status.Read([.. Features.SelectMany(feature => feature.CheckHealth(_context.Logger))]);
+    public virtual SwarmNodeStatus Status => StatusReader.Read([.. Features.SelectMany(feature => feature.CheckHealth(Context.Logger))]);
 
     /// <summary>Gets or sets whether the tasks stop with the node. The node reads this value when it stops.</summary>
     /// <value>Default: <see cref="NodeTaskOptions.StopOnShutdown"/>. The tasks of an ephemeral node always stop.</value>
     /// <remarks>Setting it to true stops every task, overriding <see cref="NodeTaskOptions.KeepIrreplaceable"/>.</remarks>
     public virtual bool StopsTasksOnShutdown
     {
-        get => _context.StopsTasks;
-        set => _life.SetStopsTasks(value);
+        get => Context.StopsTasks;
+        set => Life.SetStopsTasks(value);
     }
 
     /// <summary>Gets a status that a feature can read from its own health check without recursing.</summary>
-    internal SwarmNodeStatus StatusWithoutFeatures => _status.Read([]);
+    internal SwarmNodeStatus StatusWithoutFeatures => StatusReader.Read([]);
 
-    internal NodeContext Context => _context;
-
-    internal NodeLifeRunner Life => _life;
-
-    internal string Hostname => _context.Options.NodeName;
+    internal string Hostname => Context.Options.NodeName;
 
     /// <summary>Gets the features of the host. A node without a host has none.</summary>
     internal IReadOnlyList<HostFeature> Features => _features;
+
+    internal NodeContext Context => field ?? throw NotOverridden();
+
+    internal NodeLifeRunner Life => field ?? throw NotOverridden();
+
+    private NodeTelemetry Telemetry => field ?? throw NotOverridden();
+
+    private NodeStatusReader StatusReader => field ?? throw NotOverridden();
 
     /// <summary>
     /// Starts the node. A node that belongs to a cluster continues there. Otherwise it creates or joins a cluster, as its options say.
@@ -129,7 +127,7 @@ public class SwarmNode : IAsyncDisposable
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was already started or stopped.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default) =>
-        _context.Mailbox.RunAsync(async () =>
+        Context.Mailbox.RunAsync(async () =>
         {
             if (_isStarted || _stopped is not null)
             {
@@ -137,20 +135,20 @@ public class SwarmNode : IAsyncDisposable
             }
 
             _isStarted = true;
-            _life.Load.Start();
+            Life.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
 
             // The loops that begin here outlive the start. Each of their calls would add spans to its trace, for ever.
             Activity.Current = null;
             try
             {
-                await _life.EnterAsync(_life.ConfiguredEntry, cancellationToken);
+                await Life.EnterAsync(Life.ConfiguredEntry, cancellationToken);
                 activity?.SetTag("swarm.node.id", NodeId).SetTag("swarm.cluster.id", ClusterId);
             }
-            catch (SwarmException e) when (_context.Options.Cluster.IsOptional)
+            catch (SwarmException e) when (Context.Options.Cluster.IsOptional)
             {
                 activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-                HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
+                HostingLog.OutsideCluster(Context.Logger, Life.State, e.Message);
             }
             catch (Exception e)
             {
@@ -191,8 +189,8 @@ public class SwarmNode : IAsyncDisposable
             EntryKind.Create,
             () =>
             {
-                _context.ForgetCluster();
-                _context.UseOptions(_context.CreateOptions(configure));
+                Context.ForgetCluster();
+                Context.UseOptions(Context.CreateOptions(configure));
             },
             cancellationToken
         );
@@ -219,38 +217,38 @@ public class SwarmNode : IAsyncDisposable
         Action<ClusterEntryOptions>? configure = null,
         CancellationToken cancellationToken = default
     ) =>
-        _context.Mailbox.RunAsync(async () =>
+        Context.Mailbox.RunAsync(async () =>
         {
-            if (_life.State != SwarmNodeState.Manager || !_context.Dependencies.ManagerState.HasKeys)
+            if (Life.State != SwarmNodeState.Manager || !Context.Dependencies.ManagerState.HasKeys)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"only a manager with a log on disk can continue alone. The state of this node is {_life.State}"
+                    $"only a manager with a log on disk can continue alone. The state of this node is {Life.State}"
                 );
             }
 
-            UsedAddresses previous = _context.Addresses;
-            SwarmNodeOptions options = _context.CreateOptions(configure ?? (static _ => { }));
+            UsedAddresses previous = Context.Addresses;
+            SwarmNodeOptions options = Context.CreateOptions(configure ?? (static _ => { }));
             bool isEntering = false;
-            _context.SaveAddresses(UsedAddresses.Of(options));
+            Context.SaveAddresses(UsedAddresses.Of(options));
             try
             {
-                await _life.PauseAsync();
-                if (!_life.CanEnter)
+                await Life.PauseAsync();
+                if (!Life.CanEnter)
                 {
                     throw new OperationCanceledException("another call stopped the node, or started it again");
                 }
 
                 isEntering = true;
-                _context.UseOptions(options);
-                _context.ForcesNewCluster = true;
+                Context.UseOptions(options);
+                Context.ForcesNewCluster = true;
                 await EnterInMailboxAsync(EntryKind.None, cancellationToken);
             }
-            catch when (!isEntering || _life.State != SwarmNodeState.Locked)
+            catch when (!isEntering || Life.State != SwarmNodeState.Locked)
             {
                 // Otherwise each later start would use an address that may not work. A locked node still needs the new address. If the node
                 // was stopped during its start, its state is still Manager.
-                _context.SaveAddresses(isEntering ? previous : _context.Addresses);
+                Context.SaveAddresses(isEntering ? previous : Context.Addresses);
                 throw;
             }
         });
@@ -299,9 +297,9 @@ public class SwarmNode : IAsyncDisposable
             EntryKind.Join,
             () =>
             {
-                _context.ForgetCluster();
-                _context.UseOptions(_context.CreateOptions(configure));
-                _context.Membership = new TokenMembership(_context, [manager], token);
+                Context.ForgetCluster();
+                Context.UseOptions(Context.CreateOptions(configure));
+                Context.Membership = new TokenMembership(Context, [manager], token);
             },
             cancellationToken
         );
@@ -319,7 +317,7 @@ public class SwarmNode : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(unlockKey);
         _ = UnlockKey.Parse(unlockKey);
-        return EnterAsync(SwarmNodeState.Locked, EntryKind.None, () => _context.UnlockKey = unlockKey, cancellationToken);
+        return EnterAsync(SwarmNodeState.Locked, EntryKind.None, () => Context.UnlockKey = unlockKey, cancellationToken);
     }
 
     /// <summary>
@@ -339,7 +337,7 @@ public class SwarmNode : IAsyncDisposable
     /// continues to run.
     /// </exception>
     public virtual Task LeaveAsync(bool force = false, CancellationToken cancellationToken = default) =>
-        _context.Mailbox.RunAsync(() => _life.LeaveAsync(force, cancellationToken));
+        Context.Mailbox.RunAsync(() => Life.LeaveAsync(force, cancellationToken));
 
     /// <summary>
     /// Stops the node permanently. Also stops its tasks if <see cref="StopsTasksOnShutdown"/> is true. If the node is
@@ -350,7 +348,7 @@ public class SwarmNode : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>Completes when all parts of the node have stopped.</returns>
     public virtual Task StopAsync(CancellationToken cancellationToken = default) =>
-        _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks)).WaitAsync(cancellationToken);
+        Context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(Context.StopsTasks)).WaitAsync(cancellationToken);
 
     /// <summary>
     /// Evaluates <see cref="Status"/> with the same rules as <c>AddHealthChecks().AddSwarmNode()</c>, without logging or network calls.
@@ -369,25 +367,28 @@ public class SwarmNode : IAsyncDisposable
     {
         GC.SuppressFinalize(this);
         await StopAsync();
-        if (_context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
+        if (Context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException -= _life.OnUnhandledException;
+            mailboxes.UnhandledException -= Life.OnUnhandledException;
         }
 
-        _life.Dispose();
-        _telemetry.Dispose();
+        Life.Dispose();
+        Telemetry.Dispose();
     }
 
     /// <summary>Returns why a host feature is not ready yet, or null if all are.</summary>
     internal string? FindFeatureStartProblem() =>
-        Features.Select(feature => feature.CheckReadiness(_context.Logger)).FirstOrDefault(static problem => problem is not null);
+        Features.Select(feature => feature.CheckReadiness(Context.Logger)).FirstOrDefault(static problem => problem is not null);
 
     /// <summary>Lets the features of the host follow this node. Call it once, before the start.</summary>
     internal void Attach(HostFeature[] features)
     {
         _features = features;
-        _life.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
+        Life.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
     }
+
+    private static NotSupportedException NotOverridden() =>
+        new("This test double is not a real node. Override every member that the test uses.");
 
     // The operator has got the response, and waits for a leader.
     private async Task RecoverAsync()
@@ -398,12 +399,12 @@ public class SwarmNode : IAsyncDisposable
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)
         {
-            HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
+            HostingLog.OutsideCluster(Context.Logger, Life.State, e.Message);
         }
     }
 
     private Task EnterAsync(SwarmNodeState required, EntryKind kind, Action prepare, CancellationToken cancellationToken) =>
-        _context.Mailbox.RunAsync(async () =>
+        Context.Mailbox.RunAsync(async () =>
         {
             if (!_isStarted || _stopped is not null)
             {
@@ -412,13 +413,13 @@ public class SwarmNode : IAsyncDisposable
                 );
             }
 
-            if (!_life.CanEnter || _life.State != required)
+            if (!Life.CanEnter || Life.State != required)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     required == SwarmNodeState.Locked
-                        ? $"this node is not locked. Its state is {_life.State}"
-                        : $"this node must first leave its cluster. Its state is {_life.State}"
+                        ? $"this node is not locked. Its state is {Life.State}"
+                        : $"this node must first leave its cluster. Its state is {Life.State}"
                 );
             }
 
@@ -428,10 +429,10 @@ public class SwarmNode : IAsyncDisposable
 
     private async Task EnterInMailboxAsync(EntryKind kind, CancellationToken cancellationToken)
     {
-        await _life.EnterAsync(kind, cancellationToken);
+        await Life.EnterAsync(kind, cancellationToken);
         if (Manager is not null)
         {
-            _life.OnPromoted?.Invoke();
+            Life.OnPromoted?.Invoke();
         }
     }
 
@@ -441,12 +442,12 @@ public class SwarmNode : IAsyncDisposable
         activity?.SetTag("swarm.node.id", NodeId);
         try
         {
-            await _life.StopAsync(endTasks);
+            await Life.StopAsync(endTasks);
         }
         finally
         {
-            _life.Load.Stop();
-            await _context.Dependencies.Tasks.DisposeAsync();
+            Life.Load.Stop();
+            await Context.Dependencies.Tasks.DisposeAsync();
         }
     }
 }

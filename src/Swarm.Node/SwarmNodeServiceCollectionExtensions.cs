@@ -164,6 +164,7 @@ public static class SwarmNodeServiceCollectionExtensions
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];
         IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
         INodeTransport transport = services.GetRequiredService<INodeTransport>();
+        bool hasFeatures = registered?.IsService(typeof(HostFeatureContext)) == true;
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,
@@ -177,7 +178,10 @@ public static class SwarmNodeServiceCollectionExtensions
             Loggers = services.GetRequiredService<LimitedLoggerFactory>(),
             Executors = executors,
             ManagerState = services.GetService<ManagerStateDirectory>()
-                ?? new ManagerStateDirectory((identity as NodeStateDirectory)?.Path ?? options.StateDirectory),
+                ?? new ManagerStateDirectory((identity as NodeStateDirectory)?.Path ?? options.StateDirectory)
+                {
+                    KeepsBackup = hasFeatures,
+                },
             Manager = manager,
             Consensus = services.GetService<ManagerConsensusOptions>()
                 ?? services.GetRequiredService<IOptions<ManagerConsensusOptions>>().Value,
@@ -186,7 +190,11 @@ public static class SwarmNodeServiceCollectionExtensions
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
-            HasVitalSession = registered?.IsService(typeof(HostFeatureContext)) == true,
+            HasVitalSession = hasFeatures,
+            LacksVolume =
+                hasFeatures
+                && options is { Peers.Count: 0, Storage.IsEphemeral: null }
+                && (services.GetService<StateStorage>() ?? StateStorage.Of(identity)).IsTemporary,
             HandoverTimeout = GetHandoverTimeout(services),
         };
 

@@ -28,16 +28,16 @@ public partial class RaftGroup
     {
         ArgumentOutOfRangeException.ThrowIfZero(id);
         ConfChange learner = RaftAddresses.CreateChange(ConfChangeType.AddLearnerNode, id, address);
-        if (!_options.Members.ContainsKey(_options.Id))
+        if (!Options.Members.ContainsKey(Options.Id))
         {
             throw new InvalidOperationException(
-                $"The Raft group '{Name}' has no port for other members. Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{_options.Id}] to the "
+                $"The Raft group '{Name}' has no port for other members. Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{Options.Id}] to the "
                     + "address of this member, and start this program again."
             );
         }
 
         await ReadBarrierAsync(cancellationToken);
-        if (_machine.Addresses.IsRemoved(id))
+        if (Machine.Addresses.IsRemoved(id))
         {
             throw new ArgumentException(
                 $"member {id} was removed from the group, and its id must not be used again. Use a new id and an empty directory.",
@@ -83,14 +83,14 @@ public partial class RaftGroup
     public virtual async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
     {
         await ReadBarrierAsync(cancellationToken);
-        RaftAddresses addresses = _machine.Addresses;
+        RaftAddresses addresses = Machine.Addresses;
         if (addresses.Members.ContainsKey(id))
         {
             // A removed member may never receive its own removal, so it must not wait for that.
             byte[] change = new ConfChange(ConfChangeType.RemoveNode, id).Encode();
             await ExecuteAsync(GroupRequestKind.ChangeMember, change, cancellationToken, waitForState: id != Id);
         }
-        else if (addresses.IsRemoved(id) && _options.Members.TryGetValue(id, out string? address))
+        else if (addresses.IsRemoved(id) && Options.Members.TryGetValue(id, out string? address))
         {
             ulong newId = addresses.Members.FirstOrDefault(m => m.Value == address).Key;
             if (MemberStart.IsReplacement(newId))
@@ -153,7 +153,7 @@ public partial class RaftGroup
                 ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index,
                 CancellationToken.None
             );
-        if (change.Type != ConfChangeType.RemoveNode && _machine.Addresses.IsRemoved(change.NodeId))
+        if (change.Type != ConfChangeType.RemoveNode && Machine.Addresses.IsRemoved(change.NodeId))
         {
             // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
             // would try forever.
@@ -222,7 +222,7 @@ public partial class RaftGroup
     private async Task PublishAddressAsync()
     {
         if (
-            !_options.Members.TryGetValue(_options.Id, out string? address)
+            !Options.Members.TryGetValue(Options.Id, out string? address)
             || !Members.TryGetValue(Id, out string? known)
             || known == address
             || Interlocked.Exchange(ref _publishing, 1) != 0

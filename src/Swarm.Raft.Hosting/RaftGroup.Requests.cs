@@ -19,7 +19,7 @@ public partial class RaftGroup
     /// <exception cref="ArgumentException">The command is empty or too large.</exception>
     public virtual async Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
-        int max = _options.CreateTransport(Name).MaxMessageBytes - MaxOverhead;
+        int max = Options.CreateTransport(Name).MaxMessageBytes - MaxOverhead;
         if (command.IsEmpty || command.Length > max)
         {
             throw new ArgumentException($"a command must have 1 to {max} bytes, not {command.Length}.", nameof(command));
@@ -68,7 +68,7 @@ public partial class RaftGroup
         }
 
         await ReadBarrierAsync(cancellationToken);
-        return _machine.Read(() => read(state));
+        return Machine.Read(() => read(state));
     }
 
     /// <summary>Executes a request on the leader, and repeats it as long as it certainly had no effect.</summary>
@@ -86,7 +86,7 @@ public partial class RaftGroup
                 (ulong index, byte[] result) = GroupRequest.Decode(response.Span);
                 try
                 {
-                    await _machine.WaitForAsync(waitForState ? index : 0).WaitAsync(_options.RequestTimeout, stop);
+                    await Machine.WaitForAsync(waitForState ? index : 0).WaitAsync(Options.RequestTimeout, stop);
                 }
                 catch (TimeoutException)
                 {
@@ -100,7 +100,7 @@ public partial class RaftGroup
 
     private async Task<T> RetryAsync<T>(Func<RaftNode, Task<T>> execute, CancellationToken stop)
     {
-        using var limit = new CancellationTokenSource(_options.RequestTimeout);
+        using var limit = new CancellationTokenSource(Options.RequestTimeout);
         RaftNode node = await GetNodeAsync(stop);
         while (true)
         {
@@ -147,7 +147,7 @@ public partial class RaftGroup
     {
         try
         {
-            return await _started.Task.WaitAsync(_options.RequestTimeout, stop);
+            return await _started.Task.WaitAsync(Options.RequestTimeout, stop);
         }
         catch (TimeoutException e) when (_start is not null)
         {

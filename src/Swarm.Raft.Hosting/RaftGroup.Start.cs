@@ -48,27 +48,27 @@ public partial class RaftGroup
     private void SaveStart()
     {
         int version = _start!.Version;
-        _initial = _start.Record.Save(SystemBlockFileSystem.Instance, Path.GetFullPath(_options.Directory), _disk!, _options.Id);
+        _initial = _start.Record.Save(SystemBlockFileSystem.Instance, Path.GetFullPath(Options.Directory), _disk!, Options.Id);
         _savedVersion = version;
-        if (_start.IsDecided && Id != _options.Id)
+        if (_start.IsDecided && Id != Options.Id)
         {
-            GroupLog.DirectoryLost(_logger, _options.Directory, _options.Id, Name, Id);
+            GroupLog.DirectoryLost(_logger, Options.Directory, Options.Id, Name, Id);
         }
     }
 
     private void StartNode()
     {
         // A different seed for each member prevents repeated split votes.
-        _options.Node.Core.Id = _options.Node.Core.Seed = Id;
+        Options.Node.Core.Id = Options.Node.Core.Seed = Id;
         _transport!.Identify(Id, _start!.Record.History);
         var workQueues = RaftWorkQueues.OfThreads(Id);
         _node = new RaftNode(
-            _options.Node,
+            Options.Node,
             _initial,
             new RaftNodeParts
             {
                 Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
-                StateMachine = _machine,
+                StateMachine = Machine,
                 Transport = _transport,
                 Observer = new Observer(this),
                 WorkQueues = workQueues,
@@ -76,14 +76,14 @@ public partial class RaftGroup
         );
         _transport.Start(_node);
         _node.Start();
-        if (_options.Members.Count <= 1 && !_options.Join)
+        if (Options.Members.Count <= 1 && !Options.Join)
         {
             // A single member does not have to wait for an election timeout.
             _node.Campaign();
         }
 
         _lostQuorum = null;
-        GroupLog.MemberStarted(_logger, Id, Name, _options.Directory);
+        GroupLog.MemberStarted(_logger, Id, Name, Options.Directory);
         _started.TrySetResult(_node);
     }
 
@@ -126,7 +126,7 @@ public partial class RaftGroup
     {
         // The leader of an existing group tries to connect every second. If this machine was off, the leader's system repeats its first
         // packet after at most 4 s. So wait 4.5 s. With a loopback address, all members are on this machine, and 1.4 s are enough.
-        string address = $"tcp://{_options.Members.GetValueOrDefault(_options.Id)}";
+        string address = $"tcp://{Options.Members.GetValueOrDefault(Options.Id)}";
         bool isLocal = Uri.TryCreate(address, UriKind.Absolute, out Uri? own) && own.IsLoopback;
         int roundsBeforeAlone = isLocal ? LocalRoundsBeforeAlone : RoundsBeforeAlone;
         string reported = "";
@@ -149,7 +149,7 @@ public partial class RaftGroup
                 if (reason != reported)
                 {
                     reported = reason;
-                    GroupLog.MemberWaits(_logger, _options.Id, Name, reason);
+                    GroupLog.MemberWaits(_logger, Options.Id, Name, reason);
                 }
             }
 
@@ -197,7 +197,7 @@ public partial class RaftGroup
     {
         lock (_starting)
         {
-            string? own = _options.Members.GetValueOrDefault(_options.Id);
+            string? own = Options.Members.GetValueOrDefault(Options.Id);
             return (
                 [.. _start!.Peers.Concat(_transport!.Callers).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()],
                 _start.Version
@@ -261,7 +261,7 @@ public partial class RaftGroup
 
         lock (_starting)
         {
-            return new MemberReport(_options.Id, _start!.Record)
+            return new MemberReport(Options.Id, _start!.Record)
             {
                 Leader = node?.Leader ?? 0,
                 Applied = node?.AppliedIndex ?? 0,
@@ -306,12 +306,12 @@ public partial class RaftGroup
     /// <summary>If this member lost its directory, asks the group to replace the old member.</summary>
     private async Task ReplaceLostMemberAsync(CancellationToken stop)
     {
-        if (Id == _options.Id || _machine.Addresses.IsRemoved(Id))
+        if (Id == Options.Id || Machine.Addresses.IsRemoved(Id))
         {
             return;
         }
 
-        var replacement = new ReplaceRequest(Id, _options.Id, _options.Members[_options.Id]);
+        var replacement = new ReplaceRequest(Id, Options.Id, Options.Members[Options.Id]);
         if (_node!.Members.IsVoter(Id) && FindLostMembers(replacement).Length == 0)
         {
             return;
@@ -342,7 +342,7 @@ public partial class RaftGroup
     /// <summary>Looks again each time: a lost directory may be back, or another member may have continued alone.</summary>
     private async Task FindLostQuorumAsync(ConcurrentDictionary<string, MemberReport> reports, CancellationToken stop)
     {
-        reports[_options.Members.GetValueOrDefault(_options.Id, "")] = await CreateReportAsync(stop);
+        reports[Options.Members.GetValueOrDefault(Options.Id, "")] = await CreateReportAsync(stop);
         ulong[] lost = MemberReport.FindLostQuorum(reports);
         string? problem = lost.Length > 0 ? GroupErrors.DescribeLostQuorum(Name, lost, reports.Values) : null;
         if (problem is not null && problem != _lostQuorum)
@@ -357,7 +357,7 @@ public partial class RaftGroup
     {
         lock (_starting)
         {
-            return GroupErrors.DescribeStart(_options, _start!);
+            return GroupErrors.DescribeStart(Options, _start!);
         }
     }
 
@@ -365,7 +365,7 @@ public partial class RaftGroup
     private async Task<object?> ReplaceMemberAsync(RaftNode node, ReplaceRequest request, CancellationToken stop)
     {
         RaftStatus status = await GetLeaderStatusAsync(node);
-        RaftAddresses addresses = _machine.Addresses;
+        RaftAddresses addresses = Machine.Addresses;
         ulong[] lost = FindLostMembers(request);
         if (addresses.IsRemoved(request.Id) || (lost.Length == 0 && !addresses.Members.ContainsKey(request.Id)))
         {

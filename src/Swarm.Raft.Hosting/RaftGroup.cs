@@ -13,9 +13,7 @@ namespace Swarm.Raft.Hosting;
 /// </summary>
 public partial class RaftGroup : IHostedService, IAsyncDisposable
 {
-    private readonly RaftGroupOptions _options;
-    private readonly ILogger _logger;
-    private readonly GroupMachine _machine;
+    private readonly ILogger _logger = NullLogger.Instance;
     private readonly TaskCompletionSource<RaftNode> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private RaftDisk? _disk;
     private TcpRaftTransport? _transport;
@@ -37,25 +35,23 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         options.Validate();
         options.Node.Group = name;
         Name = name;
-        _options = options;
+        Options = options;
         StateMachine = stateMachine;
         _logger = logger ?? NullLogger.Instance;
-        _machine = new GroupMachine(stateMachine, OnMembersChanged);
+        Machine = new GroupMachine(stateMachine, OnMembersChanged);
     }
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-#pragma warning disable CS8618 // The test overrides the members that use these fields.
     protected RaftGroup() { }
-#pragma warning restore CS8618
 
     /// <summary>Gets the name of the group.</summary>
-    public virtual string Name { get; }
+    public virtual string Name => field ?? throw NotOverridden();
 
     /// <summary>
     /// Gets the id of this member in the group. It is <see cref="RaftGroupOptions.Id"/>, unless the directory was lost: then this program
     /// returned as a new member with another id.
     /// </summary>
-    public virtual ulong Id => _start is { IsDecided: true } start ? start.Record.Id : _options.Id;
+    public virtual ulong Id => _start is { IsDecided: true } start ? start.Record.Id : Options.Id;
 
     /// <summary>Gets the id of the leader; 0 if no leader is known now.</summary>
     public virtual ulong Leader => _node?.Leader ?? 0;
@@ -64,15 +60,19 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     public virtual bool IsLeader => _node is { LeadingTerm: not 0 };
 
     /// <summary>Gets the addresses of the members, by id. Empty text for a member without an address.</summary>
-    public virtual IReadOnlyDictionary<ulong, string> Members => _machine.Addresses.Members;
+    public virtual IReadOnlyDictionary<ulong, string> Members => Machine.Addresses.Members;
 
     /// <summary>
     /// Gets the state machine. Other threads change it at any time, so use <see cref="ReadAsync{TState, TResult}"/> to read it.
     /// </summary>
-    public virtual IRaftStateMachine StateMachine { get; }
+    public virtual IRaftStateMachine StateMachine => field ?? throw NotOverridden();
 
     /// <summary>Gets the error that stopped this member; null if there was none. All later calls fail.</summary>
-    public virtual Exception? Failure => _failure ?? _machine.Failure;
+    public virtual Exception? Failure => _failure ?? Machine.Failure;
+
+    private RaftGroupOptions Options => field ?? throw NotOverridden();
+
+    private GroupMachine Machine => field ?? throw NotOverridden();
 
     /// <summary>
     /// Opens the directory, starts to listen and starts the member. Does not wait for a leader or for other members. If the directory is
@@ -90,11 +90,11 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             throw new InvalidOperationException($"The Raft group '{Name}' was already started. Create a new object for each start.");
         }
 
-        string directory = Path.GetFullPath(_options.Directory);
+        string directory = Path.GetFullPath(Options.Directory);
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
             RaftDiskOptions.Embedded(directory),
-            new LogIdentity(Name, _options.Id),
-            hasOthers: _options.Members.Count > 1 || _options.Join,
+            new LogIdentity(Name, Options.Id),
+            hasOthers: Options.Members.Count > 1 || Options.Join,
             (damage, oldLog) => GroupLog.LogDamaged(_logger, Name, damage.File, damage.Finding, oldLog)
         );
         foreach (string loss in found.Losses)
@@ -103,24 +103,24 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         }
 
         _initial = found.State;
-        if (record is { Id: not 0 } && _options.ForceNewGroup == GetHistoryName(record.History))
+        if (record is { Id: not 0 } && Options.ForceNewGroup == GetHistoryName(record.History))
         {
             record = ForceNewGroup(directory, record);
         }
 
-        _start = new MemberStart(_options.Id, _options.Members, _options.Join, record, NextRandom);
+        _start = new MemberStart(Options.Id, Options.Members, Options.Join, record, NextRandom);
         if (record is null || _start.Version != _savedVersion)
         {
             SaveStart();
         }
 
         _transport = new TcpRaftTransport(
-            _options.CreateTransport(Name) with
+            Options.CreateTransport(Name) with
             {
                 OnRequest = RespondAsync,
                 OnProblem = problem => GroupLog.ConnectionProblem(_logger, Name, problem),
             },
-            () => _machine.Addresses
+            () => Machine.Addresses
         );
         _transport.Open(ReportAsync);
         if (_start.IsDecided)
@@ -187,7 +187,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             return HealthCheckResult.Unhealthy(problem);
         }
 
-        if (_machine.Addresses.IsRemoved(Id))
+        if (Machine.Addresses.IsRemoved(Id))
         {
             return HealthCheckResult.Unhealthy($"This member was removed from the Raft group '{Name}'.");
         }
@@ -215,7 +215,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     }
 
     private string GetAdvice(Exception failure) =>
-        GroupErrors.GetAdvice(failure, isInApply: _machine.Failure is not null, _options.Directory);
+        GroupErrors.GetAdvice(failure, isInApply: Machine.Failure is not null, Options.Directory);
 
     private string DescribeFailure(Exception failure) =>
         $"Member {Id} of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GetAdvice(failure)}";
@@ -223,7 +223,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     private void OnMembersChanged()
     {
         _transport!.MembersChanged();
-        if (_machine.Addresses.IsRemoved(Id))
+        if (Machine.Addresses.IsRemoved(Id))
         {
             GroupLog.MemberRemoved(_logger, Id, Name);
         }
@@ -277,4 +277,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             );
         }
     }
+
+    private static NotSupportedException NotOverridden() =>
+        new("This test double is not a real Raft group. Override every member that the test uses.");
 }

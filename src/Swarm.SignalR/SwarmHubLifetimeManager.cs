@@ -51,7 +51,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager
 
         // Unlike the full name, this text has no versions of assemblies.
         _topic = broadcast.GetBinaryTopic($"signalr/{typeof(THub)}");
-        _subscription = _topic.Subscribe(ReceiveAsync, CheckInvocationsAsync);
+        _subscription = _topic.Subscribe((data, _) => ReceiveAsync(data), _ => CheckInvocationsAsync());
     }
 
     public void Dispose() => _subscription.Dispose();

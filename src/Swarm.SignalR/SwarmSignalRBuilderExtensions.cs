@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.SignalR;
+using Swarm.Hosting.Internal;
 using Swarm.SignalR;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -13,7 +14,7 @@ public static class SwarmSignalRBuilderExtensions
     public static ISignalRServerBuilder AddSwarmBackplane(this ISignalRServerBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSwarmBroadcast().AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
+        BroadcastRegistration.AddTo(builder.Services).AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
         return builder;
     }
 }

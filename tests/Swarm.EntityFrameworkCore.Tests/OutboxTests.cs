@@ -195,7 +195,9 @@ public abstract class OutboxTests : IAsyncLifetime
             .Services.AddFixedIds()
             .AddSingleton(_sent)
             .AddDbContext<Shop>(UseDatabase)
-            .AddSwarmNode(node => node.StateDirectory = Path.Combine(Folder.FullName, "node"))
+            .AddSwarmNode(node => {node.StateDirectory = Path.Combine(Folder.FullName, "node");
+node.Storage.IsEphemeral = false; // The tests may run in a container.
+})
             .AddJob<Mail, MailHandler>()
             .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 1)
             .AddJobSender<Parcel>(configure: static job => job.MaxJobs = 1)

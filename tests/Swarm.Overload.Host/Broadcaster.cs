@@ -9,7 +9,7 @@ internal sealed class Broadcaster(IClusterBroadcast broadcast, Recorder recorder
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         IBroadcastTopic<int> topic = broadcast.GetTopic<int>("hosts");
-        using IDisposable subscription = topic.Subscribe(RecordAsync, static () => Task.CompletedTask);
+        using IDisposable subscription = topic.Subscribe((sender, _) => RecordAsync(sender), static _ => Task.CompletedTask);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {

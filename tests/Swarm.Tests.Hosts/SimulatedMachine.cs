@@ -88,7 +88,9 @@ internal sealed record MachineDirectory(SimulatedDisk Disk, InMemoryNodeIdentity
 
     public Action? OnOpenLog { get; init; }
 
-    public ManagerStateDirectory Manager => new(Path, Disk) { LogOptions = CreateLogOptions };
+    public bool KeepsBackup { get; init; }
+
+    public ManagerStateDirectory Manager => new(Path, Disk) { LogOptions = CreateLogOptions, KeepsBackup = KeepsBackup };
 
     public IReadOnlyList<string> ManagerFiles => [.. Disk.List(Path), .. Disk.List($"{Path}/raft").Where(static file => file != "lock")];
 
@@ -98,7 +100,7 @@ internal sealed record MachineDirectory(SimulatedDisk Disk, InMemoryNodeIdentity
     {
         var tasks = new InMemoryTaskStateStore();
         _ = tasks.WriteAsync([.. Tasks.Tasks.Select(static t => new TaskStateWrite(t.Task.Id, t))], CancellationToken.None);
-        return new(Disk.Copy(seed: 1), Identity.Copy(), tasks);
+        return new(Disk.Copy(seed: 1), Identity.Copy(), tasks) { KeepsBackup = KeepsBackup };
     }
 
     // The simulated disk keeps all files in memory, so use the smallest segments.

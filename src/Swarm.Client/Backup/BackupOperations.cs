@@ -19,7 +19,7 @@ public class BackupOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected BackupOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal BackupOperations(ApiCalls calls) => _calls = calls;
 

@@ -18,7 +18,7 @@ public class ClientOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ClientOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal ClientOperations(ApiCalls calls) => _calls = calls;
 

@@ -19,7 +19,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ClusterOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal ClusterOperations(ApiCalls calls)
         : base(calls, ObjectKind.Cluster) { }

@@ -20,7 +20,7 @@ public class ResourceOperations
 
     /// <summary>Creates a fake for unit tests. Override each member that the test uses.</summary>
     protected ResourceOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal ResourceOperations(ApiCalls calls)
     {

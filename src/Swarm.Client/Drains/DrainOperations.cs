@@ -18,7 +18,12 @@ public class DrainOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected DrainOperations()
-        : this(null!, null!, null!, null!) { }
+        : this(
+            new NodeOperations(TestDoubles.Calls),
+            new ServiceOperations(TestDoubles.Calls, new TaskOperations(TestDoubles.Calls)),
+            new TaskOperations(TestDoubles.Calls),
+            TestDoubles.Calls
+        ) { }
 
     internal DrainOperations(NodeOperations nodes, ServiceOperations services, TaskOperations tasks, ApiCalls calls)
     {

@@ -26,7 +26,7 @@ public class EventOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected EventOperations()
-        : this(null!, null!) { }
+        : this(TestDoubles.Calls, new SwarmClient(TestDoubles.Invoker)) { }
 
     internal EventOperations(ApiCalls calls, SwarmClient client)
     {

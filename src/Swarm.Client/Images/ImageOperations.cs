@@ -21,7 +21,7 @@ public class ImageOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ImageOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal ImageOperations(ApiCalls calls) => _calls = calls;
 

@@ -17,7 +17,7 @@ public class LogOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected LogOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal LogOperations(ApiCalls calls) => _calls = calls;
 

@@ -13,7 +13,7 @@ public class NetworkOperations : ObjectOperations<Network, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected NetworkOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal NetworkOperations(ApiCalls calls)
         : base(calls, ObjectKind.Network) { }

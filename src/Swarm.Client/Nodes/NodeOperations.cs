@@ -13,7 +13,7 @@ public class NodeOperations : ObjectOperations<Node, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected NodeOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal NodeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Node) { }

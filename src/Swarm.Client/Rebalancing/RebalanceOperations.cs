@@ -21,7 +21,7 @@ public class RebalanceOperations
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected RebalanceOperations()
-        : this(null!, null!) { }
+        : this(TestDoubles.Calls, new ServiceOperations(TestDoubles.Calls, new TaskOperations(TestDoubles.Calls))) { }
 
     internal RebalanceOperations(ApiCalls calls, ServiceOperations services)
     {

@@ -37,12 +37,12 @@ public partial class Sandbox
         }
 
         long start = content.Position;
-        await _session.OnRunningTaskAsync(SendFileAsync, cancellationToken);
+        await Session.OnRunningTaskAsync(SendFileAsync, cancellationToken);
 
         Task SendFileAsync()
         {
             content.Position = start;
-            return _client.Tasks.WriteFilesAsync(
+            return Client.Tasks.WriteFilesAsync(
                 TaskId,
                 [new TaskFile(path) { Content = content, Length = content.Length - start }],
                 cancellationToken
@@ -88,7 +88,7 @@ public partial class Sandbox
         bool hasFile = false;
 
         // Only opening is retried, because the files may have changed by the time a transfer could resume.
-        await _session.OnNodeAsync(OpenAsync, cancellationToken);
+        await Session.OnNodeAsync(OpenAsync, cancellationToken);
         await using (files)
         {
             while (hasFile)
@@ -100,7 +100,7 @@ public partial class Sandbox
 
         async Task OpenAsync()
         {
-            files = _client.Tasks.ReadFilesAsync(TaskId, path, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            files = Client.Tasks.ReadFilesAsync(TaskId, path, cancellationToken).GetAsyncEnumerator(cancellationToken);
             hasFile = await files.MoveNextAsync();
         }
     }

@@ -18,19 +18,14 @@ namespace Swarm.Client;
 /// </remarks>
 public partial class Sandbox
 {
-    private readonly SwarmClient _client;
-    private readonly SandboxSession _session;
-    private readonly IdleRenewer _renewer;
-
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
-    protected Sandbox()
-        : this(null!, null!) { }
+    protected Sandbox() { }
 
     internal Sandbox(SwarmClient client, SandboxSession session)
     {
-        _client = client;
-        _session = session;
-        _renewer = new IdleRenewer(session);
+        Client = client;
+        Session = session;
+        Renewer = new IdleRenewer(session);
     }
 
     /// <summary>Gets the ID that your application chose.</summary>
@@ -43,7 +38,13 @@ public partial class Sandbox
     public virtual SandboxState State => (SandboxState)Info.State;
 
     /// <summary>Gets the last known details, such as the labels, the node and the expiration time. Do not modify them.</summary>
-    public virtual SandboxInfo Info => _session.Info;
+    public virtual SandboxInfo Info => Session.Info;
+
+    private SwarmClient Client => field ?? throw TestDoubles.NotOverridden();
+
+    private SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
+
+    private IdleRenewer Renewer => field ?? throw TestDoubles.NotOverridden();
 
     /// <summary>Describes a container with no network, no capabilities, no new privileges, and memory and process limits.</summary>
     /// <param name="image">The image, which is pulled if the node does not have it.</param>
@@ -63,7 +64,7 @@ public partial class Sandbox
     /// <summary>Updates <see cref="State"/> and <see cref="Info"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when they are current.</returns>
-    public virtual Task RefreshAsync(CancellationToken cancellationToken = default) => _session.RefreshAsync(0, cancellationToken);
+    public virtual Task RefreshAsync(CancellationToken cancellationToken = default) => Session.RefreshAsync(0, cancellationToken);
 
     /// <summary>Waits until the sandbox is running and has passed its readiness check.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
@@ -71,7 +72,7 @@ public partial class Sandbox
     public virtual async Task WaitUntilReadyAsync(CancellationToken cancellationToken = default)
     {
         await RefreshAsync(cancellationToken);
-        await _session.WaitUntilReadyAsync(cancellationToken);
+        await Session.WaitUntilReadyAsync(cancellationToken);
     }
 
     /// <summary>Runs a command at most once, and waits for its result. A nonzero exit code is not an exception.</summary>
@@ -84,7 +85,7 @@ public partial class Sandbox
         CommandOptions? options = null,
         CancellationToken cancellationToken = default
     ) =>
-        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Exec, _session.Calls.Time, span =>
+        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Exec, Session.Calls.Time, span =>
             ExecCoreAsync(command, options, span, cancellationToken)
         );
 
@@ -99,22 +100,22 @@ public partial class Sandbox
         ArgumentNullException.ThrowIfNull(command);
         options ??= new CommandOptions();
         CommandStart start = CreateCommand(command, options);
-        var output = new OutputReader(_session.Calls, TaskId, start.Id, options.StandardOutput, options.StandardError);
+        var output = new OutputReader(Session.Calls, TaskId, start.Id, options.StandardOutput, options.StandardError);
         using IDisposable use = KeepAlive();
         bool hasStarted = false;
         try
         {
-            await _session.OnRunningTaskAsync(
+            await Session.OnRunningTaskAsync(
                 () => SendAsync(new() { StartCommand = start }, options.Input, cancellationToken),
                 cancellationToken
             );
             hasStarted = true;
-            await _session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
+            await Session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
 
             // A node that returns too late is told to stop the sandbox. Only the managers know that this is a loss.
-            if (output.ToResult().Outcome == RunOutcome.Canceled && await _session.TryRefreshAsync(cancellationToken))
+            if (output.ToResult().Outcome == RunOutcome.Canceled && await Session.TryRefreshAsync(cancellationToken))
             {
-                _session.ThrowIfGone();
+                Session.ThrowIfGone();
             }
         }
         catch (SandboxStoppedException e) when (hasStarted)
@@ -123,7 +124,7 @@ public partial class Sandbox
         }
         catch (Exception e) when (options.Id is null && e is not SandboxStoppedException)
         {
-            await _session.BestEffortAsync(token => CancelCommandAsync(start.Id, token));
+            await Session.BestEffortAsync(token => CancelCommandAsync(start.Id, token));
             throw;
         }
 
@@ -135,7 +136,7 @@ public partial class Sandbox
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when the node has canceled the command.</returns>
     public virtual Task CancelCommandAsync(string id, CancellationToken cancellationToken = default) =>
-        _session.OnNodeAsync(() => SendAsync(new() { CancelCommand = id }, default, cancellationToken), cancellationToken);
+        Session.OnNodeAsync(() => SendAsync(new() { CancelCommand = id }, default, cancellationToken), cancellationToken);
 
     /// <summary>Connects to a TCP port in the sandbox, from any host. The sandbox is not idle until you dispose the connection.</summary>
     /// <param name="port">The port, from 1 to 65,535.</param>
@@ -144,8 +145,8 @@ public partial class Sandbox
     public virtual async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
     {
         TaskConnection? connection = null;
-        await _session.OnRunningTaskAsync(
-            async () => connection = await _client.Tasks.ConnectAsync(TaskId, port, cancellationToken),
+        await Session.OnRunningTaskAsync(
+            async () => connection = await Client.Tasks.ConnectAsync(TaskId, port, cancellationToken),
             cancellationToken
         );
         return new ActiveConnection(connection!, KeepAlive());
@@ -158,7 +159,7 @@ public partial class Sandbox
     public virtual IAsyncEnumerable<LogMessage> ReadLogsAsync(
         LogSubscriptionOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => _client.Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, options, cancellationToken);
+    ) => Client.Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, options, cancellationToken);
 
     /// <summary>Measures CPU and memory use, which takes a few seconds.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -168,7 +169,7 @@ public partial class Sandbox
         const int MaxReports = 5;
         int reports = 0;
         await WaitUntilReadyAsync(cancellationToken);
-        await foreach (UsageReport report in _client.Tasks.ReadUsageAsync(new() { TaskIds = { TaskId } }, cancellationToken))
+        await foreach (UsageReport report in Client.Tasks.ReadUsageAsync(new() { TaskIds = { TaskId } }, cancellationToken))
         {
             if (report.Tasks.Count > 0)
             {
@@ -186,7 +187,7 @@ public partial class Sandbox
 
     /// <summary>Suspends the idle timeout while you use the sandbox in some other way. The maximum lifetime still applies.</summary>
     /// <returns>An object to dispose when you are done.</returns>
-    public virtual IDisposable KeepAlive() => _renewer.Acquire();
+    public virtual IDisposable KeepAlive() => Renewer.Acquire();
 
     /// <summary>Extends the maximum lifetime. It is never shortened.</summary>
     /// <param name="lifetime">The minimum remaining lifetime, from now. At most 30 days.</param>
@@ -194,14 +195,14 @@ public partial class Sandbox
     /// <returns>A task that completes when the change is committed.</returns>
     public virtual async Task ExtendAsync(TimeSpan lifetime, CancellationToken cancellationToken = default)
     {
-        await _session.RenewAsync(SandboxBuilder.CheckDuration(lifetime).ToDuration(), cancellationToken);
-        _session.ThrowIfGone();
+        await Session.RenewAsync(SandboxBuilder.CheckDuration(lifetime).ToDuration(), cancellationToken);
+        Session.ThrowIfGone();
     }
 
     /// <summary>Kills the sandbox, deletes its files and frees its ID. Does nothing if it is already gone.</summary>
     /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
     /// <returns>A task that completes when the removal is committed. The node cleans up in the background.</returns>
-    public virtual Task RemoveAsync(CancellationToken cancellationToken = default) => _session.RemoveAsync(cancellationToken);
+    public virtual Task RemoveAsync(CancellationToken cancellationToken = default) => Session.RemoveAsync(cancellationToken);
 
     private CommandStart CreateCommand(IReadOnlyList<string> command, CommandOptions options)
     {
@@ -237,7 +238,7 @@ public partial class Sandbox
     private async Task SendAsync(TaskRequest request, ReadOnlyMemory<byte> input, CancellationToken cancellationToken)
     {
         request.TaskId = TaskId;
-        await using TaskChannel channel = await _session.Calls.OpenAsync(request, cancellationToken);
+        await using TaskChannel channel = await Session.Calls.OpenAsync(request, cancellationToken);
         while (await channel.ReadAsync(cancellationToken) is { Accepted: true })
         {
             await channel.SendInputAsync(input, cancellationToken);

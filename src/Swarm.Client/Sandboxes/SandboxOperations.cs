@@ -18,7 +18,7 @@ public class SandboxOperations
 
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected SandboxOperations()
-        : this(null!, null!) { }
+        : this(TestDoubles.Calls, new SwarmClient(TestDoubles.Invoker)) { }
 
     internal SandboxOperations(ApiCalls calls, SwarmClient client)
     {

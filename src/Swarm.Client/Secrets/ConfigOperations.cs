@@ -18,7 +18,7 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ConfigOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal ConfigOperations(ApiCalls calls)
         : base(calls, ObjectKind.Config) { }

@@ -15,7 +15,7 @@ public class SecretOperations : DataOperations<Secret, SecretSpec, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected SecretOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal SecretOperations(ApiCalls calls)
         : base(calls, ObjectKind.Secret) { }

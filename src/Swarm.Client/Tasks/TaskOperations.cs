@@ -15,7 +15,7 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected TaskOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal TaskOperations(ApiCalls calls)
         : base(calls, ObjectKind.Task) { }

@@ -16,7 +16,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected VolumeOperations()
-        : this(null!) { }
+        : this(TestDoubles.Calls) { }
 
     internal VolumeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Volume) { }

@@ -94,6 +94,13 @@ internal static partial class ConsensusLog
     public static partial void DataRemoved(ILogger logger, string loss);
 
     [LoggerMessage(
+        EventId = 238,
+        Level = LogLevel.Warning,
+        Message = "Could not update {File}: {Reason}. Until a retry succeeds, file backups of the state directory may be stale or unusable"
+    )]
+    public static partial void StateBackupFailed(ILogger logger, string file, string reason);
+
+    [LoggerMessage(
         EventId = 225,
         Level = LogLevel.Error,
         Message = "The log of this manager cannot be used: {Reason}. The manager receives the log from the others, and does not vote until then. "

@@ -199,12 +199,20 @@ internal sealed class ManagerGroup : IOtherManagers
 
     private void AddSettingWatches(ManagerContext context)
     {
+        Action<UnlockKeyChange> keyChanged = _consensus.OnUnlockKey;
+        if (_consensus.Disk.Backup is { } snapshot)
+        {
+            var backup = new StateBackupWriter(snapshot, _consensus, context.Writer, context.CreateMailbox("state-backup"), _logger);
+            context.Parts.Add(backup.Start, backup.DisposeAsync);
+            keyChanged += _ => backup.OnKeyChanged();
+        }
+
         ILogger logger = context.CreateLogger<UnlockKeyWatch>();
         var unlockKey = new UnlockKeyWatch(
             context.Writer.Feed,
             _consensus.Keys,
             context.CreateMailbox("unlock-key"),
-            _consensus.OnUnlockKey,
+            keyChanged,
             logger
         );
         context.Parts.Add(unlockKey.Start, unlockKey.DisposeAsync);

@@ -72,13 +72,13 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
             return data.Length;
         }
 
-        public IDisposable Subscribe(Func<T, Task> onMessage, Func<Task> onGap)
+        public IDisposable Subscribe(Func<T, CancellationToken, Task> onMessage, Func<CancellationToken, Task> onGap)
         {
             ArgumentNullException.ThrowIfNull(onMessage);
             ArgumentNullException.ThrowIfNull(onGap);
             return runner.Subscriptions.Add(name, Receive, onGap);
 
-            Task Receive(ByteString data)
+            Task Receive(ByteString data, CancellationToken cancellationToken)
             {
                 T message;
                 try
@@ -88,10 +88,10 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
                 catch (Exception e)
                 {
                     BroadcastLog.MessageUnreadable(runner.Logger, name, typeof(T).Name, e.Message);
-                    return onGap();
+                    return onGap(cancellationToken);
                 }
 
-                return onMessage(message);
+                return onMessage(message, cancellationToken);
             }
         }
     }

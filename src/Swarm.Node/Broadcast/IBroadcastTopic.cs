@@ -28,6 +28,7 @@ public interface IBroadcastTopic<TMessage>
     /// Runs if this subscriber may have missed messages: a host has died or was cut off, the subscriber is 8 MiB behind, or it cannot read a
     /// message. Read the state again that the messages are about.
     /// </param>
-    /// <returns>Dispose it to end the subscription. A function that runs at this moment continues.</returns>
-    IDisposable Subscribe(Func<TMessage, Task> onMessage, Func<Task> onGap);
+    /// <returns>The subscription. Dispose it to unsubscribe, which does not wait for a running callback.</returns>
+    /// <remarks>Both callbacks receive a token that is canceled when the subscription is disposed or the host stops.</remarks>
+    IDisposable Subscribe(Func<TMessage, CancellationToken, Task> onMessage, Func<CancellationToken, Task> onGap);
 }

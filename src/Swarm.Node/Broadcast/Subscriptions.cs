@@ -26,7 +26,7 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
 
     private IEnumerable<Subscription> All => _byTopic.Values.SelectMany(static subscriptions => subscriptions);
 
-    public IDisposable Add(string topic, Func<ByteString, Task> onMessage, Func<Task> onGap)
+    public IDisposable Add(string topic, Func<ByteString, CancellationToken, Task> onMessage, Func<CancellationToken, Task> onGap)
     {
         var subscription = new Subscription(this, topic, onMessage, onGap);
         Change(topic, others => [.. others, subscription]);
@@ -85,9 +85,17 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
         }
     }
 
-    private sealed class Subscription(Subscriptions owner, string topic, Func<ByteString, Task> onMessage, Func<Task> onGap) : IDisposable
+    private sealed class Subscription(
+        Subscriptions owner,
+        string topic,
+        Func<ByteString, CancellationToken, Task> onMessage,
+        Func<CancellationToken, Task> onGap
+    ) : IDisposable
     {
         private readonly Lock _gate = new();
+
+        // Never disposed: it has no timer, and a running callback may still use its token.
+        private readonly CancellationTokenSource _unsubscribed = new();
 
         // Null is a gap.
         private readonly Queue<ByteString?> _queue = new();
@@ -145,12 +153,34 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
             owner.Change(topic, all => Array.FindAll(all, other => other != this));
             lock (_gate)
             {
+                if (_isDisposed)
+                {
+                    return;
+                }
+
                 _isDisposed = true;
                 _queue.Clear();
             }
+
+            // Cancellation runs application callbacks, which must not block the node's threads.
+            _ = owner._mailboxes.RunApplicationCodeAsync("subscriber", CancelAsync);
         }
 
         private static int GetSize(ByteString? data) => BroadcastLimits.OverheadBytes + (data?.Length ?? 0);
+
+        private Task CancelAsync()
+        {
+            try
+            {
+                _unsubscribed.Cancel();
+            }
+            catch (AggregateException e)
+            {
+                BroadcastLog.SubscriberFailed(owner._logger, topic, e);
+            }
+
+            return Task.CompletedTask;
+        }
 
         private async Task RunAsync()
         {
@@ -158,7 +188,11 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
             {
                 try
                 {
-                    await (data is null ? onGap() : onMessage(data));
+                    await (data is null ? onGap(_unsubscribed.Token) : onMessage(data, _unsubscribed.Token));
+                }
+                catch (OperationCanceledException) when (_unsubscribed.IsCancellationRequested)
+                {
+                    // The callback honored its token.
                 }
                 catch (Exception e)
                 {

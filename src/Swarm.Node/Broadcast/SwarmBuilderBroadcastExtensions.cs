@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -12,31 +12,7 @@ public static class SwarmBuilderBroadcastExtensions
     public static ISwarmBuilder AddBroadcast(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSwarmBroadcast();
+        BroadcastRegistration.AddTo(builder.Services);
         return builder;
     }
-
-    /// <summary>Does the same as <see cref="AddBroadcast"/>, for libraries. It can come before or after <c>AddSwarmNode</c>.</summary>
-    /// <param name="services">The services of the application.</param>
-    public static IServiceCollection AddSwarmBroadcast(this IServiceCollection services)
-    {
-        ArgumentNullException.ThrowIfNull(services);
-        if (services.All(static s => s.ServiceType != typeof(BroadcastRunner)))
-        {
-            services.AddSingleton(BroadcastRunner.Create);
-            services.TryAddSingleton<IClusterBroadcast, ClusterBroadcast>();
-            services
-                .AddOptions<NodeCheck>()
-                .Validate(_ => services.Any(static s => s.ServiceType == typeof(SwarmNode)), BroadcastRunner.NeedsNode)
-                .ValidateOnStart();
-            new Builder(services).AddFeature(static s => s.GetRequiredService<BroadcastRunner>());
-        }
-
-        return services;
-    }
-
-    // Without a node, only the check of options runs at the start.
-    private sealed class NodeCheck;
-
-    private sealed record Builder(IServiceCollection Services) : ISwarmBuilder;
 }

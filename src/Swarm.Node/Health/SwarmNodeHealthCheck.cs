@@ -15,6 +15,7 @@ namespace Swarm.Hosting;
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
 /// Or this manager reaches the leader only by a detour. Or one of the application's extensions is failing.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
+/// Or a single host runs in a container without a volume.
 /// Unhealthy: all other cases.
 /// Quarantined work is named in the description but does not affect the status, so that it cannot block the rollout of its fix.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.

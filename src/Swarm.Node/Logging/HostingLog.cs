@@ -17,8 +17,12 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "joined cluster {Cluster} as {Role} {Node}")]
     public static partial void Joined(ILogger logger, string cluster, NodeRole role, string node);
 
-    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "node {Node} of cluster {Cluster} is running as {Role}")]
-    public static partial void Runs(ILogger logger, string node, string cluster, NodeRole role);
+    [LoggerMessage(
+        EventId = 4,
+        Level = LogLevel.Information,
+        Message = "node {Node} of cluster {Cluster} is running as {Role}, with the state directory {Directory}"
+    )]
+    public static partial void Runs(ILogger logger, string node, string cluster, NodeRole role, string directory);
 
     [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "node {Node} is stopping. It {Tasks}")]
     public static partial void Stops(ILogger logger, string node, string tasks);
@@ -200,14 +204,8 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 91, Level = LogLevel.Warning, Message = "the node cannot enter its cluster, and tries again: {Reason}")]
     public static partial void PeersDoNotMatch(ILogger logger, string reason);
 
-    [LoggerMessage(
-        EventId = 92,
-        Level = LogLevel.Warning,
-        Message = "the state directory {Directory} is not on a volume, so this node is ephemeral: it leaves the cluster when it stops. If all hosts "
-            + "end at once, the stored objects are lost. Mount a volume there, or accept this with "
-            + "SwarmNodeOptions.Storage.IsEphemeral = true"
-    )]
-    public static partial void NoVolume(ILogger logger, string directory);
+    [LoggerMessage(EventId = 92, Level = LogLevel.Warning, Message = "the state directory {Directory} is not on a volume, so {Risk}")]
+    public static partial void NoVolume(ILogger logger, string directory, string risk);
 
     [LoggerMessage(
         EventId = 96,

@@ -42,13 +42,22 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             VotesAgainstItsOptions = manager is not null && !context.Configured.Cluster.CanVote,
             MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(state, manager),
-            FeatureProblems = [.. featureProblems, .. (manager?.ExtensionProblems ?? []).Select(static text => new FeatureProblem(text))],
+            FeatureProblems = [.. featureProblems, .. GetManagerWarnings(manager).Select(static text => new FeatureProblem(text))],
             OtherCluster = state.OtherCluster,
             ClockProblem = manager?.ClockProblem ?? "",
             LoadProblem = life.Load.Current.Problem,
             UnhandledError = state.UnhandledError,
             OwnAddress = state.Addresses.Advertise.Length > 0 ? state.Addresses.Advertise : state.Addresses.Listen,
         };
+    }
+
+    private IEnumerable<string> GetManagerWarnings(SwarmManager? manager)
+    {
+        IReadOnlyList<string> warnings = manager?.ExtensionProblems ?? [];
+        string directory = context.Dependencies.ManagerState.Path;
+        return context.Dependencies.LacksVolume && manager?.Consensus.Members.All.Count == 1
+            ? warnings.Append($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}")
+            : warnings;
     }
 
     // The list from the session waits for the thread pool. Meanwhile, a new leader would already count as healthy.

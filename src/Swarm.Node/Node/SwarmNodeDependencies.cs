@@ -84,6 +84,9 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets whether the agent's session uses a link. Links are limited, so only nodes that call AddHostFeature use one.</summary>
     internal bool HasVitalSession { get; init; }
 
+    /// <summary>Gets whether this is an application without peers whose state directory is deleted with its container.</summary>
+    internal bool LacksVolume { get; init; }
+
     /// <summary>Gets how long a peer waits at its stop for another node to take its vote. Platforms usually kill a host after 30 s.</summary>
     internal TimeSpan HandoverTimeout { get; init; } = DefaultHandoverTimeout;
 }

@@ -48,6 +48,7 @@ internal static class NodeConfiguration
         ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadEnum<RebalanceMode>(key),
         ["Placement:ReservedFor"] = static (options, key) => options.Placement.ReservedFor = ReadString(key),
         ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadBoolean(key),
+        ["Recovery:ForceNewClusterFrom"] = static (options, key) => options.Recovery.ForceNewClusterFrom = ReadString(key),
         ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadBoolean(key),
         ["Storage:IsEphemeral"] = static (options, key) =>
             options.Storage.IsEphemeral = ReadString(key).Length == 0 ? null : ReadBoolean(key),

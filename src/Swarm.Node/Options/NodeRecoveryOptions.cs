@@ -13,6 +13,13 @@ public sealed class NodeRecoveryOptions
     public bool ForceNewCluster { get; set; }
 
     /// <summary>
+    /// Gets or sets the recovery point from which a single host rebuilds corrupt state, giving up any later changes. Copy the value from
+    /// the startup error, which says what would be lost. It applies only to that one incident, so it is safe to leave set.
+    /// </summary>
+    /// <value>Default: null. A single host with corrupt state then fails to start.</value>
+    public string? ForceNewClusterFrom { get; set; }
+
+    /// <summary>
     /// Gets or sets whether this host holds back its declared replicas until a backup has been restored into its cluster. Features
     /// should hold back their own work too, so that nothing starts without its data. Set it on all hosts.
     /// </summary>

@@ -19,6 +19,7 @@ public sealed class NodeStorageOptions
     /// <value>
     /// Default: null. The node is then ephemeral if it runs in a Linux container, and its directory is on the file system of the container,
     /// in memory, or in an <c>emptyDir</c> of Kubernetes. Peers with loopback addresses are not. Set true for virtual machines that a deployment replaces.
+    /// A single host is never ephemeral, but warns about such a directory unless this is false.
     /// </value>
     public bool? IsEphemeral { get; set; }
 

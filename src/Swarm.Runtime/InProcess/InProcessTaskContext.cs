@@ -15,15 +15,21 @@ namespace Swarm.Runtime;
 /// </summary>
 public class InProcessTaskContext
 {
-    private readonly InProcessRun _run;
-    private readonly ITaskDependencies _dependencies;
+    private readonly InProcessRun? _run;
+    private readonly ITaskDependencies? _dependencies;
     private Lazy<ConfigurationRoot>? _configuration;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected InProcessTaskContext()
-        : this(new ClusterTask(), new InProcessSpec(), null!, null!, TimeProvider.System) { }
+        : this(new ClusterTask(), new InProcessSpec(), run: null, dependencies: null, TimeProvider.System) { }
 
-    internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
+    internal InProcessTaskContext(
+        ClusterTask task,
+        InProcessSpec spec,
+        InProcessRun? run,
+        ITaskDependencies? dependencies,
+        TimeProvider time
+    )
     {
         Task = task;
         _run = run;
@@ -68,11 +74,15 @@ public class InProcessTaskContext
     /// <summary>The clock of the task. Use it instead of the system clock, because simulations use virtual time.</summary>
     public virtual TimeProvider Time { get; }
 
+    private InProcessRun Run => _run ?? throw NotOverridden();
+
+    private ITaskDependencies Dependencies => _dependencies ?? throw NotOverridden();
+
     /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
-    public virtual void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
+    public virtual void WriteLine(string text) => Run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
-    public virtual void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
+    public virtual void WriteErrorLine(string text) => Run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>
     /// Reports to the cluster that the work listens on a port of the node. A second report for the same port and protocol replaces the
@@ -87,7 +97,7 @@ public class InProcessTaskContext
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(port, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, 65535);
-        _run.ReportPort(
+        Run.ReportPort(
             new PortConfig
             {
                 Name = name,
@@ -109,11 +119,11 @@ public class InProcessTaskContext
     {
         if (isHealthy)
         {
-            _run.ReportHealthy();
+            Run.ReportHealthy();
         }
         else
         {
-            _run.ReportUnhealthy(reason);
+            Run.ReportUnhealthy(reason);
         }
     }
 
@@ -122,7 +132,7 @@ public class InProcessTaskContext
     /// <returns>The content. Null if the task uses no secret with this name.</returns>
     public virtual ReadOnlyMemory<byte>? GetSecret(string name) =>
         TaskReferences
-            .Secrets(Task, _dependencies)
+            .Secrets(Task, Dependencies)
             .Where(secret => DataVersion.IsNamed(secret.Spec?.Annotations, name))
             .OrderByDescending(secret => IsExactName(secret.Spec?.Annotations, name))
             .Select(static secret => (ReadOnlyMemory<byte>?)secret.Spec.Data.Memory)
@@ -133,7 +143,7 @@ public class InProcessTaskContext
     /// <returns>The content. Null if the task uses no config with this name.</returns>
     public virtual ReadOnlyMemory<byte>? GetConfig(string name) =>
         TaskReferences
-            .Configs(Task, _dependencies)
+            .Configs(Task, Dependencies)
             .Where(config => DataVersion.IsNamed(config.Spec?.Annotations, name))
             .OrderByDescending(config => IsExactName(config.Spec?.Annotations, name))
             .Select(static config => (ReadOnlyMemory<byte>?)config.Spec.Data.Memory)
@@ -145,8 +155,11 @@ public class InProcessTaskContext
     public virtual string? GetVolumePath(string name) =>
         Task.GetVolumes()
             .Where(volume => string.Equals(volume.Source, name, StringComparison.OrdinalIgnoreCase))
-            .Select(volume => _dependencies.GetVolumePath(volume.Id))
+            .Select(volume => Dependencies.GetVolumePath(volume.Id))
             .FirstOrDefault();
+
+    private static NotSupportedException NotOverridden() =>
+        new("This test double is not a running task. Override every member that the test uses.");
 
     private static bool IsExactName(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase);

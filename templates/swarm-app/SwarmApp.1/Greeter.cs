@@ -1,3 +1,5 @@
+using Swarm.Runtime;
+
 namespace SwarmApp._1;
 
 /// <summary>Logs a greeting every ten seconds. Replace it by your own work.</summary>

@@ -1,3 +1,5 @@
+using Swarm.Jobs;
+
 namespace SwarmApp._1;
 
 /// <summary>A request of a job. The cluster stores it as JSON.</summary>

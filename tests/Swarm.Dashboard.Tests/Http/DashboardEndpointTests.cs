@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Dashboard.Tests.Support;
@@ -199,6 +200,28 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         );
 
         Assert.Equal(status, (await app.GetAsync("api/objects", user)).Status);
+    }
+
+    [Fact]
+    public async Task SinglePageApplication_InTheDocumentedOrder_LeavesTheDashboardReachableAndProtected()
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client, DashboardApp.AddUsers, static host =>
+        {
+            host.UseRouting();
+            host.UseAuthentication();
+            host.UseAuthorization();
+            host.MapSwarmDashboard().RequireAuthorization(HeaderUsers.Operators);
+            host.UseEndpoints(static _ => { });
+            host.MapWhen(static _ => true, static spa => spa.Run(static http => Results.NoContent().ExecuteAsync(http)));
+        });
+
+        Assert.Equal(204, (await app.GetAsync("/orders/7")).Status);
+        foreach (string path in (string[])["", "api/objects"])
+        {
+            Assert.Equal(200, (await app.GetAsync(path)).Status);
+            Assert.Equal(403, (await app.GetAsync(path, "customer")).Status);
+            Assert.Equal(401, (await app.SendAsync(HttpMethod.Get, path, null)).Status);
+        }
     }
 
     [Fact]

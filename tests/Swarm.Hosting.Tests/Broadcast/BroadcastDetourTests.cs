@@ -222,7 +222,7 @@ public sealed class BroadcastDetourTests : IDisposable
         foreach (int host in Enumerable.Range(0, hosts))
         {
             List<Note> received = _received[host] = [];
-            GetTopic(host).Subscribe(note => AddAsync(received, note), () => AddAsync(_gaps, host));
+            GetTopic(host).Subscribe((note, _) => AddAsync(received, note), _ => AddAsync(_gaps, host));
         }
 
         Talk(seconds: 2);

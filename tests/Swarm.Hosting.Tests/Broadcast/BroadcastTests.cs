@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Claims;
 
 namespace Swarm.Hosting.Tests;
@@ -183,7 +184,8 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     {
         int calls = 0;
         Start(hosts: 1);
-        IDisposable subscription = GetTopic<string>(0).Subscribe(_ => throw new IOException($"{calls++}"), static () => Task.CompletedTask);
+        IDisposable subscription = GetTopic<string>(0)
+            .Subscribe((_, _) => throw new IOException($"{calls++}"), static _ => Task.CompletedTask);
         Publish(0, "a");
         Publish(0, "b");
         _world.RunFor(1);
@@ -196,6 +198,34 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         Assert.NotEqual(0, _world.Logged("a subscriber of the topic 'news' has failed"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void RunningSubscriber_IsDisposedOrItsHostStops_IsCanceledWithoutAnError(bool stopsHost)
+    {
+        Start(hosts: 1);
+        Task waiting = Task.CompletedTask;
+        TimeProvider time = _world.Machines[0].Host.Time;
+        IDisposable subscription = GetTopic<string>(0)
+            .Subscribe((_, token) => waiting = Task.Delay(Timeout.InfiniteTimeSpan, time, token), static _ => Task.CompletedTask);
+        Publish(0, "a");
+        _world.RunFor(1);
+        Assert.False(waiting.IsCompleted);
+
+        if (stopsHost)
+        {
+            _world.Stop(_world.Machines[0]);
+        }
+        else
+        {
+            subscription.Dispose();
+        }
+
+        _world.RunFor(1);
+        Assert.True(waiting.IsCanceled);
+        Assert.Equal(0, _world.Logged("a subscriber of the topic 'news' has failed"));
+    }
+
     // SignalR#3549
     [Fact]
     public void SubscriberBlocks_OnlyItLosesMessages_AndTheHealthCheckSaysSo()
@@ -203,7 +233,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         var blocked = new TaskCompletionSource();
         List<string> slow = [];
         Start(hosts: 3);
-        GetTopic<string>(1).Subscribe(text => AddAsync(text[..2]), () => AddAsync(Gap));
+        GetTopic<string>(1).Subscribe((text, _) => AddAsync(text[..2]), _ => AddAsync(Gap));
         for (int i = 10; i < 30; i++)
         {
             Publish(0, $"{i}{new string('x', 500_000)}");
@@ -267,7 +297,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     public async Task WithoutANode_TheStartFails_AndSaysWhy()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSwarmBroadcast();
+        BroadcastRegistration.AddTo(builder.Services);
         using Microsoft.Extensions.Hosting.IHost host = builder.Build();
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(TestContext.Current.CancellationToken));
@@ -357,7 +387,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     private void Subscribe(int host)
     {
         _received[host] = [];
-        GetTopic<string>(host).Subscribe(AddAsync, () => AddAsync(Gap));
+        GetTopic<string>(host).Subscribe((text, _) => AddAsync(text), _ => AddAsync(Gap));
 
         Task AddAsync(string text)
         {

@@ -48,8 +48,8 @@ public sealed partial class PackageTests(PackedPackages packages)
         );
 
         // NuGet imports only the file that has the id of the package.
-        string hosting = Path.Combine(folder, $"Acme.Cluster.Hosting.{PackedPackages.Version}.nupkg");
-        Assert.NotEmpty(PackedPackages.Read(hosting, "buildTransitive/Acme.Cluster.Hosting.targets"));
+        string docker = Path.Combine(folder, $"Acme.Cluster.Runtime.Docker.{PackedPackages.Version}.nupkg");
+        Assert.NotEmpty(PackedPackages.Read(docker, "buildTransitive/Acme.Cluster.Runtime.Docker.targets"));
     }
 
     [Fact]

@@ -127,7 +127,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
             Number = all._members.Count;
             Subscribed = all.Now;
             all._members.Add(this);
-            topic.Subscribe(OnMessageAsync, OnGapAsync);
+            topic.Subscribe((news, _) => OnMessageAsync(news), _ => OnGapAsync());
             host.Create("news").Post(PublishAsync);
             return Task.CompletedTask;
         }

@@ -14,15 +14,12 @@ namespace Swarm.Client;
 /// </summary>
 public class TaskExec : IAsyncDisposable
 {
-    private readonly TaskChannel _channel;
     private bool _inputEnded;
 
-    private TaskExec(TaskChannel channel) => _channel = channel;
+    private TaskExec(TaskChannel channel) => Channel = channel;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-#pragma warning disable CS8618 // The test overrides the members that use these fields.
     protected TaskExec() { }
-#pragma warning restore CS8618
 
     /// <summary>
     /// Gets the exit code. If a signal ended the program, this is 128 plus the number of the signal. Null until
@@ -30,12 +27,14 @@ public class TaskExec : IAsyncDisposable
     /// </summary>
     public virtual int? ExitCode { get; private set; }
 
+    private TaskChannel Channel => field ?? throw TestDoubles.NotOverridden();
+
     /// <summary>Writes to the standard input or to the terminal.</summary>
     /// <param name="data">The bytes. They can have any length.</param>
     /// <param name="cancellationToken">Cancels the call. Some of the bytes may already have been sent.</param>
     /// <returns>Completes when the bytes are sent. Also completes if the program has ended in the meantime.</returns>
     public virtual Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
-        IgnoreFailureAsync(_channel.SendDataAsync(data, cancellationToken));
+        IgnoreFailureAsync(Channel.SendDataAsync(data, cancellationToken));
 
     /// <summary>Ends the standard input. The program continues, and its output can still be read.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -48,7 +47,7 @@ public class TaskExec : IAsyncDisposable
         }
 
         _inputEnded = true;
-        return IgnoreFailureAsync(_channel.SendAsync(new TaskFrame { End = true }, cancellationToken));
+        return IgnoreFailureAsync(Channel.SendAsync(new TaskFrame { End = true }, cancellationToken));
     }
 
     /// <summary>Changes the size of the terminal. Does nothing if the program has no terminal.</summary>
@@ -58,7 +57,7 @@ public class TaskExec : IAsyncDisposable
     public virtual Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(size);
-        return IgnoreFailureAsync(_channel.SendAsync(new TaskFrame { TerminalSize = size.Clone() }, cancellationToken));
+        return IgnoreFailureAsync(Channel.SendAsync(new TaskFrame { TerminalSize = size.Clone() }, cancellationToken));
     }
 
     /// <summary>Reads the output until the program has ended. Then <see cref="ExitCode"/> is set. Call this method once.</summary>
@@ -97,7 +96,7 @@ public class TaskExec : IAsyncDisposable
     public virtual ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        return _channel.DisposeAsync();
+        return Channel.DisposeAsync();
     }
 
     internal static async Task<TaskExec> StartAsync(ApiCalls calls, ExecStart start, CancellationToken cancellationToken)
@@ -123,11 +122,11 @@ public class TaskExec : IAsyncDisposable
     {
         try
         {
-            return await _channel.ReadAsync(cancellationToken);
+            return await Channel.ReadAsync(cancellationToken);
         }
         catch
         {
-            _channel.Abort();
+            Channel.Abort();
             throw;
         }
     }

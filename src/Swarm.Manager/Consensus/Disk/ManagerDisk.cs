@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Raft;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Manager.Internal;
@@ -37,7 +38,10 @@ public sealed class ManagerDisk : IDisposable
     public RaftInitialState Initial { get; private set; }
 
     /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
-    internal IReadOnlyList<string> Losses { get; init; } = [];
+    internal IReadOnlyList<string> Losses { get; set; } = [];
+
+    /// <summary>The backup file to keep current while this is the only manager. Null if the directory keeps none.</summary>
+    internal StandaloneSnapshot? Backup { get; init; }
 
     /// <summary>The damage and the place of the old files, if this start has begun a repair. Otherwise empty.</summary>
     internal string RepairReason { get; set; } = "";

@@ -12,10 +12,11 @@ namespace Swarm.Manager;
 /// <content>Damaged files, and logs that must not be deleted. Both are moved to <c>old-logs</c>, with the layout of a state directory.</content>
 public sealed partial class ManagerStateDirectory
 {
-    // A file with a problem that the files of the log do not show. It starts with one of two words.
+    // A file with a problem that the files of the log do not show. It starts with one of these prefixes.
     private const string ProblemName = "raft-problem";
     private const string Lost = "lost: ";
     private const string Contradicted = "contradicted: ";
+    private const string Recovering = "recovering: ";
     private const int MaxProblemBytes = 4096;
 
     // The content of this file, while the disk is too full for it.

@@ -340,6 +340,7 @@ public sealed partial class ManagerStateDirectory
         return new ManagerDisk(found.Log, found.Identity, state, found.Keys, _members, found.Members)
         {
             Losses = found.Losses,
+            Backup = found.Backup,
             LostManagers = [.. lost.Select(static m => m.NodeId).Where(id => id != own.NodeId).Distinct()],
         };
     }
@@ -407,12 +408,17 @@ public sealed partial class ManagerStateDirectory
         var members = new RaftMemberTable();
         fill(members);
         RaftDisk log = RaftDisk.Open(CreateLogOptions(keys, acceptsLostEnd), identity, out RaftRecovery recovered);
-        return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members) { Losses = recovered.Losses };
+        return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members)
+        {
+            Losses = recovered.Losses,
+            Backup = KeepsBackup ? BackupSnapshot : null,
+        };
     }
 
     // Removes the files of an earlier manager, or of a start that failed.
     private void RemoveLog()
     {
+        BackupSnapshot.Delete();
         _members.Remove();
         DeleteProblem();
         foreach (string name in _files.List(LogPath))

@@ -1,9 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Internal;
+
 namespace Swarm.Hosting;
 
 /// <summary>Detects directories that are deleted together with their container.</summary>
 internal static class ContainerStorage
 {
+    public const string SingleHostRisk =
+        "all jobs and other stored state will be lost when this container is replaced. Mount a volume there, "
+        + "or set SwarmNodeOptions.StateDirectory to a directory on a volume";
+
+    public const string PeerRisk =
+        "this node is ephemeral: it leaves the cluster when it stops. If all hosts end at once, the stored objects are lost. "
+        + "Mount a volume there, or accept this with SwarmNodeOptions.Storage.IsEphemeral = true";
+
     /// <summary>Checks whether this program runs in a Linux container, and a directory is not on a volume. False if this is unknown.</summary>
     /// <param name="directory">An absolute path.</param>
     public static bool IsTemporary(string directory)
@@ -51,4 +61,11 @@ internal static class ContainerStorage
     }
 
     private sealed record Mount(string Source, string Place, string Type);
+}
+
+/// <summary>Says whether the state directory is deleted with its container. Simulations register one in place of the detection.</summary>
+internal sealed record StateStorage(bool IsTemporary)
+{
+    public static StateStorage Of(INodeIdentityStore identity) =>
+        new(identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path));
 }

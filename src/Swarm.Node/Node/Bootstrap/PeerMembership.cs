@@ -453,7 +453,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
         if (IsEphemeral && context.Options.Storage.IsEphemeral is null)
         {
-            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory);
+            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory, ContainerStorage.PeerRisk);
         }
     }
 }

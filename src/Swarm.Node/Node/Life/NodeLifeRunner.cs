@@ -585,7 +585,12 @@ internal sealed class NodeLifeRunner : IDisposable
         }
         else if (call == UserCall.Enter && State is SwarmNodeState.Worker or SwarmNodeState.Manager)
         {
-            HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role);
+            string directory = _context.Dependencies.ManagerState.Path;
+            HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role, directory);
+            if (_context.Dependencies.LacksVolume && Manager?.Consensus.Members.All.Count == 1)
+            {
+                HostingLog.NoVolume(_context.Logger, directory, ContainerStorage.SingleHostRisk);
+            }
         }
 
         if (!_calls.Remove(call, out TaskCompletionSource? waiting) && call == UserCall.Enter)

@@ -88,6 +88,14 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             return alone;
         }
 
+        if (
+            !context.Membership.ExpectsOthers
+            && State.OpenOrRecoverAlone(opened, context.Current.Organization, context.Options.Recovery.ForceNewClusterFrom) is { } single
+        )
+        {
+            return single;
+        }
+
         return State.OpenOrRepairLog(opened, context.Current.Organization, context.Current.NodeId) ?? throw CreateLogLostError();
     }
 

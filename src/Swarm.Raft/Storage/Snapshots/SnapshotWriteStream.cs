@@ -18,7 +18,7 @@ public sealed class SnapshotWriteStream : Stream
     private readonly string _temporary;
     private readonly IBlockFile _file;
     private readonly RecordEncryptor _encryptor;
-    private readonly SnapshotStore _store;
+    private readonly SnapshotStore? _store;
     private readonly byte[] _record;
     private int _filled;
     private long _position;
@@ -32,7 +32,7 @@ public sealed class SnapshotWriteStream : Stream
         string temporary,
         ILogCipher cipher,
         SnapshotMetadata metadata,
-        SnapshotStore store
+        SnapshotStore? store
     )
     {
         _files = files;
@@ -169,12 +169,12 @@ public sealed class SnapshotWriteStream : Stream
         _file.Dispose();
         try
         {
-            _store.Publish(this, _temporary);
+            _store?.Publish(this, _temporary);
             IsComplete = true;
         }
         finally
         {
-            _store.OnEnded(this);
+            _store?.OnEnded(this);
         }
     }
 
@@ -216,7 +216,7 @@ public sealed class SnapshotWriteStream : Stream
             }
             finally
             {
-                _store.OnEnded(this);
+                _store?.OnEnded(this);
             }
         }
 
