@@ -11,6 +11,8 @@ internal static class TestDoubles
 
     public static ApiCalls Calls { get; } = new(Invoker);
 
+    public static TaskOperations Tasks => new(Calls);
+
     public static NotSupportedException NotOverridden() =>
         new("This test double is not connected to a cluster. Override every member that the test uses.");
 

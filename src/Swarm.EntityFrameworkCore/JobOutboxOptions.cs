@@ -16,7 +16,10 @@ public sealed class JobOutboxOptions
     /// <param name="list">Returns all tenant names. Keep a tenant listed until its outbox is empty.</param>
     /// <param name="select">Prepares a scope so that the context resolved from it connects to the given tenant's database.</param>
     /// <remarks>Both callbacks receive a new scope, run outside any request, and can be called concurrently.</remarks>
-    public void UseTenants(Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>> list, Action<IServiceProvider, string> select)
+    public void UseTenants(
+        Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>> list,
+        Action<IServiceProvider, string> select
+    )
     {
         ArgumentNullException.ThrowIfNull(list);
         ArgumentNullException.ThrowIfNull(select);

@@ -25,8 +25,8 @@ public sealed record EnqueueOptions
     public string? Partition { get; init; }
 
     /// <summary>Gets the priority among the jobs of the queue that can start. It does not change the order of a group.</summary>
-    /// <value>Default: <see cref="JobPriority.Normal"/>.</value>
-    public JobPriority Priority { get; init; }
+    /// <value>Default: null, which uses the kind's <c>JobOptions.Priority</c>.</value>
+    public JobPriority? Priority { get; init; }
 
     /// <summary>Gets the time before the first attempt. With <see cref="After"/> or for the job of a batch, it counts from their end.</summary>
     /// <value>Default: 0. At most 366 days. A negative time counts as 0.</value>

@@ -19,6 +19,6 @@ public enum JobCancellationReason
     /// <summary>The host lost its lease, or the job was taken from it. Stop immediately: another host may be about to run it.</summary>
     LeaseLost,
 
-    /// <summary>A <see cref="JobMiddleware"/> canceled the token it passed on, for example to enforce its own timeout.</summary>
+    /// <summary>A <see cref="JobMiddleware"/> canceled the token it passed on, or returned while the handler was running.</summary>
     Middleware,
 }

@@ -34,9 +34,7 @@ public sealed class JobEnumConverter : JsonConverterFactory
         private readonly bool _isFlags = typeof(T).IsDefined(typeof(FlagsAttribute), inherit: false);
 
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            _isFlags && reader.TokenType == JsonTokenType.String && reader.ValueTextEquals(""u8)
-                ? default
-                : names.Read(ref reader, typeToConvert, options);
+            _isFlags && reader.TokenType == JsonTokenType.String && reader.ValueTextEquals(""u8) ? default : ReadName(ref reader, options);
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
@@ -51,7 +49,7 @@ public sealed class JobEnumConverter : JsonConverterFactory
         }
 
         public override T ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            names.ReadAsPropertyName(ref reader, typeToConvert, options);
+            ReadName(ref reader, options);
 
         public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
             names.WriteAsPropertyName(writer, RequireName(value), options);
@@ -63,5 +61,19 @@ public sealed class JobEnumConverter : JsonConverterFactory
                     $"Jobs store enums by name, but {typeof(T).Name} has no name for {value}. Use a defined value, or add "
                         + $"[JsonConverter(typeof(JsonNumberEnumConverter<{typeof(T).Name}>))] to store numbers."
                 );
+
+        private T ReadName(ref Utf8JsonReader reader, JsonSerializerOptions options)
+        {
+            try
+            {
+                return reader.TokenType == JsonTokenType.PropertyName
+                    ? names.ReadAsPropertyName(ref reader, typeof(T), options)
+                    : names.Read(ref reader, typeof(T), options);
+            }
+            catch (JsonException) when (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName)
+            {
+                throw new JsonException($"The enum {typeof(T).Name} has no member named '{reader.GetString()}'.");
+            }
+        }
     }
 }

@@ -21,7 +21,10 @@ public static class JobId
         ArgumentNullException.ThrowIfNull(uniqueKey);
         if (!IsKind(kind))
         {
-            throw new ArgumentException($"Use a kind of 1 to {MaxKindLength} letters, digits, dots, hyphens and underscores.", nameof(kind));
+            throw new ArgumentException(
+                $"Use a kind of 1 to {MaxKindLength} letters, digits, dots, hyphens and underscores.",
+                nameof(kind)
+            );
         }
 
         return IsKey(uniqueKey)

@@ -10,6 +10,9 @@ public sealed class JobScheduleInfo
     /// <summary>Gets the kind of job that it enqueues, in lowercase.</summary>
     public string Kind { get; init; } = "";
 
+    /// <summary>Gets the queue that runs its jobs, in lowercase. Empty until a host with the handler has joined.</summary>
+    public string Queue { get; init; } = "";
+
     /// <summary>Gets the cron expression or interval.</summary>
     public string Cron { get; init; } = "";
 

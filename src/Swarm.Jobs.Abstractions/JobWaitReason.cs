@@ -40,7 +40,7 @@ public enum JobWaitReason
     /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
     LostHosts,
 
-    /// <summary>Its queue or its partition has reached one of its <c>JobQueueOptions.Limits</c>.</summary>
+    /// <summary>It is held back by <c>JobQueueOptions.Limits</c> or <c>JobOptions.MaxConcurrency</c>.</summary>
     Limit,
 
     /// <summary>The job of <see cref="EnqueueOptions.After"/> has not succeeded.</summary>

@@ -63,7 +63,12 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
     public override async Task<Claim?> WatchAsync(string work, string key, Func<Claim, bool> isEnough, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(isEnough);
-        var command = new ClaimCommand { Work = work, Key = key, Watch = new() };
+        var command = new ClaimCommand
+        {
+            Work = work,
+            Key = key,
+            Watch = new(),
+        };
         for (int delayMs = FirstPollMs; ; delayMs = Math.Min(2 * delayMs, MaxPollMs))
         {
             Claim? job = (await SendAsync(command, cancellationToken)).Claim;

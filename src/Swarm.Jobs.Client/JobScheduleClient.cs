@@ -103,6 +103,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
         {
             Id = schedule.Id,
             Kind = kind,
+            Queue = schedule.Queue,
             Cron = schedule.Rule.Expression,
             Options = schedule.Rule.MaxMissed == 0 ? options : options with { MaxMisfires = (int)schedule.Rule.MaxMissed },
             IsDeclared = schedule.IsDeclared,

@@ -21,7 +21,7 @@ public static class WaitReasons
             WaitReason.Quorum => "a cluster that can lose a manager, because it may have ended its last host",
             WaitReason.Quarantined => "the end of other suspects, because it may have ended its last host",
             WaitReason.LostHosts => "the return or removal of its three lost hosts, or for a retry",
-            WaitReason.Limit => "room in the limits of its queue or its partition (Limits)",
+            WaitReason.Limit => "room in the limits of its queue, partition or kind (Limits, MaxConcurrency)",
             WaitReason.Predecessor => "the success of the job that it follows",
             WaitReason.Batch => "the end of its batch",
             _ => "",

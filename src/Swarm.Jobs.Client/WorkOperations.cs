@@ -14,15 +14,14 @@ namespace Swarm.Jobs;
 /// </remarks>
 public class WorkOperations
 {
-    
-
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-    protected WorkOperations()
-         { }
+    protected WorkOperations() { }
 
     internal WorkOperations(SwarmClient client) => Client = client;
 
-    private SwarmClient Client => field ?? throw new NotSupportedException("This test double is not connected to a cluster. Override every member that the test uses.");
+    private SwarmClient Client =>
+        field
+        ?? throw new NotSupportedException("This test double is not connected to a cluster. Override every member that the test uses.");
 
     private Claims.ClaimsClient ClaimsApi => new(Client.Invoker);
 

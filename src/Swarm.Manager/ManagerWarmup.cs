@@ -41,7 +41,15 @@ public static partial class ManagerWarmup
         List<Action<IStoreTransaction>> commands = [];
         if (bootstrap is null)
         {
-            commands.Add(static tx => tx.Create(new Node { Id = tx.Ids.NewId(), Spec = new NodeSpec { Annotations = new() } }));
+            commands.Add(static tx =>
+                tx.Create(
+                    new Node
+                    {
+                        Id = tx.Ids.NewId(),
+                        Spec = new NodeSpec { Annotations = new() },
+                    }
+                )
+            );
         }
         else
         {

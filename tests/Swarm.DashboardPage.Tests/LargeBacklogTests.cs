@@ -43,9 +43,10 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         _shop = new()
         {
             Managers = 1,
-            More = node => node.AddJobQueue("pings", static queue => queue.Concurrency = 100)
-                .AddJob<Ping, PingHandler>(static job => job.Queue = "pings")
-                .Services.AddSingleton(_pings),
+            More = node =>
+                node.AddJobQueue("pings", static queue => queue.Concurrency = 100)
+                    .AddJob<Ping, PingHandler>(static job => job.Queue = "pings")
+                    .Services.AddSingleton(_pings),
         };
         return _shop.InitializeAsync();
     }

@@ -109,7 +109,11 @@ public sealed class WorkDocumentTests : IDisposable
     [Level(TestLevel.Smoke)]
     public async Task History_HasTheJobThatHasSucceeded()
     {
-        string printed = await DocumentedCode.RunAsync("docs/guides/inspect-work.md", "IJobManager", ("/var/lib/app/node", $"{_home}/node"));
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/inspect-work.md",
+            "IJobManager",
+            ("/var/lib/app/node", $"{_home}/node")
+        );
 
         Assert.Matches(@"^backup:\w+ took \d+ ms on .+\n1 succeeded in 24 hours", printed);
     }
@@ -233,6 +237,20 @@ public sealed class WorkDocumentTests : IDisposable
         );
 
         Assert.StartsWith("synced news for sync/news", printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task HangfirePort_Middleware_PassesTheJobOn()
+    {
+        const string Start = "await System.Threading.Tasks.Task.CompletedTask;";
+        const string Run = """
+            await new StatusMiddleware(new LoggerFactory().CreateLogger<StatusMiddleware>())
+                .HandleAsync(new JobContext("mail", new JobAttempt()), async (context, _) => Console.WriteLine($"{context.Job}"), default);
+            """;
+
+        string printed = await DocumentedCode.RunAsync("docs/guides/move-from-hangfire.md", "class StatusMiddleware", (Start, Run));
+
+        Assert.Equal("mail", printed.Trim());
     }
 
     [Fact]

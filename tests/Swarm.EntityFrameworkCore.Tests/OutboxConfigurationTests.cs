@@ -48,19 +48,21 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
         int attempt = 0;
         _faults.Next = fault;
 
-        await db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
-        {
-            if (clears)
+        await db
+            .Database.CreateExecutionStrategy()
+            .ExecuteAsync(async () =>
             {
-                db.ChangeTracker.Clear();
-            }
+                if (clears)
+                {
+                    db.ChangeTracker.Clear();
+                }
 
-            await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
-            await EnqueueAsync(db, $"attempt {++attempt}");
-            _faults.Reach("enqueued");
-            await db.SaveChangesAsync();
-            await transaction.CommitAsync();
-        });
+                await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
+                await EnqueueAsync(db, $"attempt {++attempt}");
+                _faults.Reach("enqueued");
+                await db.SaveChangesAsync();
+                await transaction.CommitAsync();
+            });
 
         await AssertRunsAsync(db, "attempt 2");
     }
@@ -88,14 +90,16 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
         db.Add(new Order(1));
         _faults.Next = fault;
 
-        await db.Database.CreateExecutionStrategy().ExecuteInTransactionAsync(
-            async () =>
-            {
-                await EnqueueAsync(db, "once");
-                await db.SaveChangesAsync(acceptAllChangesOnSuccess: false);
-            },
-            () => db.Set<Order>().AnyAsync()
-        );
+        await db
+            .Database.CreateExecutionStrategy()
+            .ExecuteInTransactionAsync(
+                async () =>
+                {
+                    await EnqueueAsync(db, "once");
+                    await db.SaveChangesAsync(acceptAllChangesOnSuccess: false);
+                },
+                () => db.Set<Order>().AnyAsync()
+            );
         db.ChangeTracker.AcceptAllChanges();
 
         await AssertRunsAsync(db, "once");
@@ -181,7 +185,10 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
 
         await SaveAsync(db, "Zoë has a long name");
 
-        Assert.Equal(["mail"], await db.Database.SqlQuery<string>($"SELECT kind FROM swarm_job_outbox WHERE format_version = 1").ToListAsync());
+        Assert.Equal(
+            ["mail"],
+            await db.Database.SqlQuery<string>($"SELECT kind FROM swarm_job_outbox WHERE format_version = 1").ToListAsync()
+        );
         await AssertRunsAsync(db, "Zoë has a long name");
     }
 
@@ -238,7 +245,9 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
         foreach (bool commits in new[] { false, true })
         {
             await using IDbContextTransaction transaction = await shop.Database.BeginTransactionAsync();
-            await using var billing = new Billing(new DbContextOptionsBuilder<Billing>().UseSqlite(shop.Database.GetDbConnection()).Options);
+            await using var billing = new Billing(
+                new DbContextOptionsBuilder<Billing>().UseSqlite(shop.Database.GetDbConnection()).Options
+            );
             await billing.Database.UseTransactionAsync(transaction.GetDbTransaction());
             await SaveAsync(shop, $"shop {commits}");
             await SaveAsync(billing, $"billing {commits}");
@@ -274,11 +283,14 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
     private T Create<T>(Action<DbContextOptionsBuilder>? configure = null)
         where T : DbContext
     {
-        Build(swarm => AddOutbox<T>(swarm).AddDbContext<T>(options =>
-        {
-            UseFile(options);
-            configure?.Invoke(options);
-        }));
+        Build(swarm =>
+            AddOutbox<T>(swarm)
+                .AddDbContext<T>(options =>
+                {
+                    UseFile(options);
+                    configure?.Invoke(options);
+                })
+        );
         Get<T>().Database.EnsureCreated();
         return Get<T>();
     }

@@ -155,7 +155,9 @@ public abstract class OutboxTests : IAsyncLifetime
 
         Assert.Equal(Core.SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<Core.SwarmException>(() => follower)).Code);
         await Assert.ThrowsAsync<InvalidOperationException>(() =>
-            CommitAsync(jobs => jobs.EnqueueAsync(new Mail("a"), new() { Batch = _host.Services.GetRequiredService<IJobBatches>().Get(rolledBack) }))
+            CommitAsync(jobs =>
+                jobs.EnqueueAsync(new Mail("a"), new() { Batch = _host.Services.GetRequiredService<IJobBatches>().Get(rolledBack) })
+            )
         );
     }
 
@@ -195,9 +197,11 @@ public abstract class OutboxTests : IAsyncLifetime
             .Services.AddFixedIds()
             .AddSingleton(_sent)
             .AddDbContext<Shop>(UseDatabase)
-            .AddSwarmNode(node => {node.StateDirectory = Path.Combine(Folder.FullName, "node");
-node.Storage.IsEphemeral = false; // The tests may run in a container.
-})
+            .AddSwarmNode(node =>
+            {
+                node.StateDirectory = Path.Combine(Folder.FullName, "node");
+                node.Storage.IsEphemeral = false; // The tests may run in a container.
+            })
             .AddJob<Mail, MailHandler>()
             .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 1)
             .AddJobSender<Parcel>(configure: static job => job.MaxJobs = 1)

@@ -43,7 +43,10 @@ public sealed class PostgresOutboxTests : OutboxTests
                     }
                 }
 
-                Assert.Equal(["completed"], await db.Database.SqlQuery<string>($"SELECT \"JobKey\" FROM shop.swarm_job_outbox").ToListAsync());
+                Assert.Equal(
+                    ["completed"],
+                    await db.Database.SqlQuery<string>($"SELECT \"JobKey\" FROM shop.swarm_job_outbox").ToListAsync()
+                );
             }
         );
 

@@ -67,5 +67,12 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
     }
 
     private static Task<IReadOnlyList<JobInfo>> ListAsync(IJobManager jobs, JobState state) =>
-        jobs.ListAsync(new() { Kind = nameof(TrialJob), State = state, Limit = int.MaxValue });
+        jobs.ListAsync(
+            new()
+            {
+                Kind = nameof(TrialJob),
+                State = state,
+                Limit = int.MaxValue,
+            }
+        );
 }

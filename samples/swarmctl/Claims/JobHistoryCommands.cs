@@ -209,9 +209,11 @@ internal static class JobHistoryCommands
             {
                 if (run.Result.GetValue(id) is { } one)
                 {
-                    JobSchedule schedule =
-                        Array.Find(await ListSchedulesAsync(run, one, after: "", limit: 1), s => s.Id == one)
-                        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{one}' does not exist. IDs are case-sensitive");
+                    JobSchedule schedule = Array.Find(await ListSchedulesAsync(run, one, after: "", limit: 1), s => s.Id == one)
+                        ?? throw new SwarmException(
+                            SwarmErrorCode.NotFound,
+                            $"the schedule '{one}' does not exist. IDs are case-sensitive"
+                        );
                     JobRun[] runs = [.. schedule.LastRuns];
                     run.PrintList(flags, runs, r => GetId(schedule.Work, r.Key), () => RunTable(schedule.Work, runs));
                     return;
@@ -263,11 +265,19 @@ internal static class JobHistoryCommands
 
     // These commands print the wire messages for --format json.
     private static Task<T> ReadAsync<T>(Invocation run, Func<JobHistory.JobHistoryClient, CallOptions, AsyncUnaryCall<T>> read) =>
-        JobConnection.Create(run.Client).ReadAsync((invoker, call) => read(new JobHistory.JobHistoryClient(invoker), call), run.Cancellation);
+        JobConnection
+            .Create(run.Client)
+            .ReadAsync((invoker, call) => read(new JobHistory.JobHistoryClient(invoker), call), run.Cancellation);
 
     private static async Task<JobSchedule[]> ListSchedulesAsync(Invocation run, string prefix, string after, int limit)
     {
-        var request = new ListSchedulesRequest { Prefix = prefix, After = after, Limit = (uint)limit, WithRuns = true };
+        var request = new ListSchedulesRequest
+        {
+            Prefix = prefix,
+            After = after,
+            Limit = (uint)limit,
+            WithRuns = true,
+        };
         ListSchedulesResponse response = await JobConnection
             .Create(run.Client)
             .ReadAsync((invoker, call) => new Claims.ClaimsClient(invoker).ListSchedulesAsync(request, call), run.Cancellation);

@@ -23,7 +23,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ServiceOperations()
-        : this(TestDoubles.Calls, new TaskOperations(TestDoubles.Calls)) { }
+        : this(TestDoubles.Calls, TestDoubles.Tasks) { }
 
     internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks)
         : base(calls, ObjectKind.Service)

@@ -71,9 +71,10 @@ public sealed class CronRule
 
         // The start of a task takes about as long as a second. Somebody who writes a sixth field usually means another schedule.
         bool hasSixFields = SplitFields(expression).Length == 6;
-        if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || ToTimes(expression) is not { } times)
+        CronExpression[]? times = ToTimes(expression, CronDialect.Unix, out string detail);
+        if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || times is null)
         {
-            string problem = hasSixFields ? "has six fields, but a cron expression has five" : "is not a cron expression";
+            string problem = hasSixFields ? "has six fields, but a cron expression has five" : $"is not a cron expression{detail}";
             error = $"\"{expression}\" {problem}: use minute, hour, day, month and weekday, such as \"30 3 * * *\", or @daily";
             return false;
         }
@@ -137,10 +138,10 @@ public sealed class CronRule
             return false;
         }
 
-        if (ToTimes(expression, dialect) is not { } times)
+        if (ToTimes(expression, dialect, out string detail) is not { } times)
         {
             error =
-                $"\"{expression}\" is not a cron expression: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
+                $"\"{expression}\" is not a cron expression{detail}: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
                 + "A sixth field is the second, and comes first. For an interval, use \"@every 90s\"";
             return false;
         }
@@ -276,8 +277,10 @@ public sealed class CronRule
     private static string[] SplitFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
     // Returns null if the expression is invalid, and an empty array if it never fires.
-    private static CronExpression[]? ToTimes(string expression, CronDialect dialect = CronDialect.Unix)
+    private static CronExpression[]? ToTimes(string expression, CronDialect dialect, out string detail)
     {
+        detail = "";
+
         // The parser calls itself for each value of a list. Without the limit, a long expression could end the program.
         if (string.IsNullOrWhiteSpace(expression) || expression.Length > MaxExpressionLength)
         {
@@ -296,6 +299,12 @@ public sealed class CronRule
             CronFormat format = fields.Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard;
             CronExpression[] parsed = Array.ConvertAll(parts, part => CronExpression.Parse(part, format));
             return Array.FindAll(parsed, static times => times.GetNextOccurrence(LastDecades) is not null);
+        }
+        catch (CronFormatException e) when (SplitFields(expression).Length is 5 or 6)
+        {
+            // The message names the field and its range.
+            detail = $" ({e.Message.TrimEnd('.')})";
+            return null;
         }
         catch (Exception)
         {

@@ -80,15 +80,17 @@ internal sealed class WorkActions(SwarmClient client)
         };
 
     // The target can change between the preview's version check and the command.
-    private static WorkPlan Plan(ActionPreview preview, Func<string, CancellationToken, Task<JobChangeOutcome>> change, string id, string done) =>
-        new(preview, async cancel =>
-            (await change(id, cancel)) switch
+    private static WorkPlan Plan(
+        ActionPreview preview,
+        Func<string, CancellationToken, Task<JobChangeOutcome>> change,
+        string id,
+        string done
+    ) => new(preview, async cancel => (await change(id, cancel)) switch
             {
                 JobChangeOutcome.Changed => done,
                 JobChangeOutcome.NotFound => throw new SwarmException(SwarmErrorCode.NotFound, $"'{id}' no longer exists"),
                 _ => $"Nothing changed: the action does not apply to '{id}' in its current state.",
-            }
-        );
+            });
 
     private static string GetId(Claim job) => JobId.Create(ClaimIds.GetName(job.Work), job.Key);
 

@@ -36,7 +36,12 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             "month" => (30 * 24, true),
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "'range' must be hour, day or month"),
         };
-        var request = new GetJobReportRequest { Work = Work, Periods = (uint)periods, ByHour = byHour };
+        var request = new GetJobReportRequest
+        {
+            Work = Work,
+            Periods = (uint)periods,
+            ByHour = byHour,
+        };
         JobReport report = await client.ReadHistoryAsync((api, call) => api.GetReportAsync(request, call), Cancel);
         long step = byHour ? TimeSpan.MillisecondsPerHour : TimeSpan.MillisecondsPerMinute;
         return new KindReport(
@@ -60,7 +65,12 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
     public async Task<ListPage<CauseRow>> ListCausesAsync()
     {
         int offset = (int)http.GetNumber("page", max: MaxOffset);
-        var request = new ListJobCausesRequest { Work = Work, Offset = (uint)offset, Limit = PageSize };
+        var request = new ListJobCausesRequest
+        {
+            Work = Work,
+            Offset = (uint)offset,
+            Limit = PageSize,
+        };
         ListJobCausesResponse response = await client.ReadHistoryAsync((api, call) => api.ListCausesAsync(request, call), Cancel);
         IEnumerable<CauseRow> rows = response.Causes.Select(cause => new CauseRow(
             cause.Work,
@@ -110,7 +120,12 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
 
     public async Task<JobPage> ReadJobAsync()
     {
-        var request = new GetJobRequest { Work = Work, Key = http.GetText("key"), AddedMs = http.GetNumber("added") };
+        var request = new GetJobRequest
+        {
+            Work = Work,
+            Key = http.GetText("key"),
+            AddedMs = http.GetNumber("added"),
+        };
         JobDetails details = await client.ReadHistoryAsync((api, call) => api.GetJobAsync(request, call), Cancel);
         JobRecord job = details.Job.Job;
         BatchRecord.Types.Counts? ended = job.BatchCounts ?? details.Batch?.Ended;

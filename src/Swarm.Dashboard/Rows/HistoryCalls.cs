@@ -24,7 +24,13 @@ internal static class HistoryCalls
         CancellationToken cancellationToken
     )
     {
-        var request = new ListSchedulesRequest { Prefix = prefix, After = after, Limit = limit, WithRuns = true };
+        var request = new ListSchedulesRequest
+        {
+            Prefix = prefix,
+            After = after,
+            Limit = limit,
+            WithRuns = true,
+        };
         ListSchedulesResponse response = await JobConnection
             .Create(client)
             .ReadAsync((invoker, call) => new Claims.ClaimsClient(invoker).ListSchedulesAsync(request, call), cancellationToken);

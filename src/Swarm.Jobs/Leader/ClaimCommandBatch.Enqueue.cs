@@ -117,7 +117,15 @@ internal sealed partial class ClaimCommandBatch
         }
         else
         {
-            AddNewJob(work, command, JobClaims.Create(command.Work, command.Key, job), stored);
+            Claim added = JobClaims.Create(command.Work, command.Key, job);
+            AddNewJob(work, command, added, stored);
+            if (sent is { IsRelayed: true, After.Length: > 0 } && claims.Find(sent.After) is { State: State.Cancelled })
+            {
+                // Storing it as canceled lets its own continuations in the outbox be canceled too.
+                claims.Cancel(added);
+                return new ClaimResult { IsCanceled = true };
+            }
+
             work.Waiting += isOneMore ? 1U : 0;
         }
 
@@ -258,7 +266,7 @@ internal sealed partial class ClaimCommandBatch
         return predecessor?.State switch
         {
             null or State.Succeeded => null,
-            State.Cancelled => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
+            State.Cancelled when !sent.IsRelayed => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
             _ => predecessor,
         };
     }
@@ -348,9 +356,11 @@ internal sealed partial class ClaimCommandBatch
     }
 
     // Once a batch completes, only its final job has the counts.
-    private BatchRecord? ReadBatch(string id, Claim? final) =>
-        claims.FindBatch(id)?.Clone()
-        ?? (final?.Job.BatchCounts is { } counts ? new BatchRecord { Ended = counts, IsClosed = true } : null);
+    private BatchRecord? ReadBatch(string id, Claim? final)
+    {
+        BatchRecord? completed = final?.Job.BatchCounts is { } counts ? new BatchRecord { Ended = counts, IsClosed = true } : null;
+        return claims.FindBatch(id)?.Clone() ?? completed;
+    }
 
     private ClaimResult CancelBatch(string id, Claim? final)
     {
@@ -362,7 +372,10 @@ internal sealed partial class ClaimCommandBatch
         bool hasChanged = claims.CancelBatch(id);
 
         // An unrelated job can have taken over the key.
-        if (final is { State: State.Waiting or State.Running, Stop: not Stop.Cancel, Job: { WaitsForBatch: true } or { BatchCounts: not null } })
+        if (
+            final is
+            { State: State.Waiting or State.Running, Stop: not Stop.Cancel, Job: { WaitsForBatch: true } or { BatchCounts: not null } }
+        )
         {
             claims.CancelWithBatch(final);
             hasChanged = true;

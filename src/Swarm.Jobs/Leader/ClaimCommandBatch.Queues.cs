@@ -11,8 +11,16 @@ internal sealed partial class ClaimCommandBatch
 {
     // Callers can compute an id from any name of a kind. A host's report always has the stored name.
     private static bool AcceptsAnyName(Action action) =>
-        action is Action.Get or Action.Watch or Action.Cancel or Action.Retry or Action.Delete or Action.DeleteIfFailed
-            or Action.GetBatch or Action.CancelBatch or Action.CloseBatch;
+        action
+            is Action.Get
+                or Action.Watch
+                or Action.Cancel
+                or Action.Retry
+                or Action.Delete
+                or Action.DeleteIfFailed
+                or Action.GetBatch
+                or Action.CancelBatch
+                or Action.CloseBatch;
 
     private ClaimResult SetQueuePaused(ClaimCommand command)
     {

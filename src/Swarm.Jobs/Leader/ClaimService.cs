@@ -187,6 +187,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             .Select(ClaimRecords.ReadSchedule)
             .OfType<JobSchedule>()
             .Select(schedule => ScheduledJobs.AddLastJob(state, schedule))
+            .Select(schedule => schedule.WithQueue(ClaimRecords.FindWork(state, schedule.Work)?.Queue ?? ""))
             .Select(schedule => ClaimExplanation.RemoveData(schedule, request.WithRuns ? HistoryRecords.FindRuns(state, schedule) : []));
         return new ListSchedulesResponse { Schedules = { schedules } };
     }

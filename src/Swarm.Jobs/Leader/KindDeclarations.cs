@@ -32,6 +32,8 @@ internal static class KindDeclarations
             }
         }
 
+        // A rename carries the pause over once, when the former name is first declared.
+        status.IsPaused |= status.FormerWork.Except(stored.FormerWork).Any(id => ClaimRecords.FindWork(state, id) is { IsPaused: true });
         status.IsQueuePaused = ClaimRecords.IsQueuePaused(state, status.Queue);
         return status;
     }

@@ -10,8 +10,8 @@ internal sealed class JobCatalog
 {
     public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
 
-    private readonly Dictionary<Type, QueueWork> _byType;
-    private readonly Dictionary<string, QueueWork> _byId;
+    private readonly Dictionary<Type, JobWork> _byType;
+    private readonly Dictionary<string, JobWork> _byId;
     private readonly string _idPrefix;
     private long _lastNumber;
     private ulong _lastCommandId;
@@ -19,8 +19,10 @@ internal sealed class JobCatalog
     public JobCatalog(IServiceProvider root)
     {
         Root = root;
-        _byId = ClaimRegistration.GetAllWork(root).OfType<QueueWork>().ToDictionary(static queue => queue.Offer.Work);
-        _byType = _byId.Values.Where(static queue => queue is { Type: not null, Offer.RenamedTo: "" }).ToDictionary(static queue => queue.Type!);
+        _byId = ClaimRegistration.GetAllWork(root).OfType<JobWork>().ToDictionary(static queue => queue.Offer.Work);
+        _byType = _byId
+            .Values.Where(static queue => queue is { Type: not null, Offer.RenamedTo: "" })
+            .ToDictionary(static queue => queue.Type!);
         string id = root.GetRequiredService<IIdGenerator>().NewId();
         _idPrefix = id[..14];
         _lastCommandId = id.Aggregate(0UL, static (sum, letter) => unchecked((sum * 37) + letter));
@@ -31,9 +33,9 @@ internal sealed class JobCatalog
 
     public bool HasMiddleware { get; }
 
-    public TypedQueueWork<TJob> GetQueue<TJob>()
+    public TypedJobWork<TJob> GetKind<TJob>()
     {
-        if (_byType.GetValueOrDefault(typeof(TJob)) is TypedQueueWork<TJob> queue)
+        if (_byType.GetValueOrDefault(typeof(TJob)) is TypedJobWork<TJob> queue)
         {
             return queue;
         }
@@ -48,7 +50,7 @@ internal sealed class JobCatalog
         throw new InvalidOperationException($"No job kind is registered for {typeof(TJob).Name}. {advice}.");
     }
 
-    public QueueWork? FindQueue(string name)
+    public JobWork? FindKind(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
         return _byId.GetValueOrDefault(ClaimIds.OfWork(WorkKind.Job, name));

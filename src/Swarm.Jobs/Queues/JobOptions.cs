@@ -17,6 +17,16 @@ public sealed class JobOptions
     /// <remarks>Those jobs keep their ids. Unique keys and group order hold across all names.</remarks>
     public IReadOnlyList<string> FormerNames { get; set; } = [];
 
+    /// <summary>Gets or sets how many jobs of this kind can run at once in the cluster, including those under its former names.</summary>
+    /// <value>Default: null, which means no limit. At least 1. If hosts disagree, the lowest limit applies.</value>
+    /// <remarks>The queue's concurrency and limits still apply. A kind at its limit does not block other kinds.</remarks>
+    public int? MaxConcurrency { get; set; }
+
+    /// <summary>Gets or sets the priority of jobs and schedules that do not specify one.</summary>
+    /// <value>Default: <see cref="JobPriority.Normal"/>. Failure handlers always run at normal priority.</value>
+    /// <remarks>The process that enqueues the job or sets the schedule applies it, so set it on senders too.</remarks>
+    public JobPriority Priority { get; set; }
+
     /// <summary>Gets how often and when a job runs again after a failed attempt.</summary>
     public JobRetryOptions Retry { get; private set; } = new();
 
@@ -93,6 +103,8 @@ public sealed class JobOptions
         ClaimArguments.CheckOption(this, kind, ShutdownGrace, TimeSpan.Zero, ClaimArguments.MaxTimeout);
         ClaimArguments.CheckOption(this, kind, Retention, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay);
         ClaimArguments.CheckOption(this, kind, MaxJobs, 1, ClaimLimits.MaxClaims);
+        ClaimArguments.CheckOption(this, kind, MaxConcurrency ?? 1, 1, int.MaxValue, nameof(MaxConcurrency));
+        ClaimArguments.CheckOption(this, kind, (int)Priority, (int)JobPriority.Low, (int)JobPriority.High, nameof(Priority));
         if (FailedRetention is { } failed)
         {
             ClaimArguments.CheckOption(this, kind, failed, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay, nameof(FailedRetention));

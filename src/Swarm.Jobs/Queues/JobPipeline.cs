@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -47,7 +48,13 @@ public sealed class JobPipeline
     public async Task RelayAsync(OutboxJob job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(job);
-        await _sink.SendAsync(OutboxFormat.Read(job), cancellationToken);
+        ClaimCommand command = OutboxFormat.Read(job);
+        command.Enqueue.IsRelayed = true;
+        ClaimResult result = await _sink.SendAsync(command, cancellationToken);
+        if (result.IsCanceled && _scope.GetService<ILogger<JobPipeline>>() is { } logger)
+        {
+            ClaimLog.OutboxJobCanceled(logger, JobId.Create(job.Kind, job.Key));
+        }
     }
 
     /// <summary>Creates a client that runs the enqueue middleware, and then sends each job to <paramref name="sink"/>.</summary>
@@ -66,7 +73,7 @@ public sealed class JobPipeline
     /// <exception cref="ArgumentException">The job's kind is not registered.</exception>
     public async Task<JobAttempt> RunAsync(Claim job, CancellationToken cancellationToken = default)
     {
-        QueueWork queue = GetQueue(job);
+        JobWork queue = GetQueue(job);
         HostedAttempt attempt = HostedAttempt.Of(job, queue, holder: null);
         await queue.InvokeAsync(job, attempt, cancellationToken);
         return attempt;
@@ -83,10 +90,10 @@ public sealed class JobPipeline
     /// <returns>The job, or null if no schedule has this name.</returns>
     public Claim? CreateScheduledJob(string name) => Catalog.CreateScheduledJob(name);
 
-    private QueueWork GetQueue(Claim job)
+    private JobWork GetQueue(Claim job)
     {
         ArgumentNullException.ThrowIfNull(job);
-        return job.Job is not null && Catalog.FindQueue(ClaimIds.GetName(job.Work)) is { } queue
+        return job.Job is not null && Catalog.FindKind(ClaimIds.GetName(job.Work)) is { } queue
             ? queue
             : throw new ArgumentException($"'{ClaimIds.Of(job)}' is not a job of a registered kind. Call AddJob first.", nameof(job));
     }

@@ -32,6 +32,13 @@ public sealed class JobQueueOptions
     {
         ClaimArguments.CheckOption(this, queue, Concurrency, 0, ClaimLimits.MaxConcurrency);
         ClaimArguments.CheckOption(this, queue, Limits.MaxConcurrency ?? 1, 1, int.MaxValue, "Limits.MaxConcurrency");
-        ClaimArguments.CheckOption(this, queue, Limits.MaxConcurrencyPerPartition ?? 1, 1, int.MaxValue, "Limits.MaxConcurrencyPerPartition");
+        ClaimArguments.CheckOption(
+            this,
+            queue,
+            Limits.MaxConcurrencyPerPartition ?? 1,
+            1,
+            int.MaxValue,
+            "Limits.MaxConcurrencyPerPartition"
+        );
     }
 }

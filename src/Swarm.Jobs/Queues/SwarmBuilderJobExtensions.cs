@@ -23,7 +23,10 @@ public static class SwarmBuilderJobExtensions
         ArgumentNullException.ThrowIfNull(name);
         if (!ClaimIds.IsValidName(WorkKind.Job, name))
         {
-            throw new ArgumentException($"'{name}' is not a valid queue name. Use {ClaimIds.DescribeValidNames(WorkKind.Job)}.", nameof(name));
+            throw new ArgumentException(
+                $"'{name}' is not a valid queue name. Use {ClaimIds.DescribeValidNames(WorkKind.Job)}.",
+                nameof(name)
+            );
         }
 
         WorkOptions.Add(builder.Services, name, configure);
@@ -62,7 +65,7 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Registers a job kind, named after its type, with a JSON contract. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
+    /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
@@ -76,7 +79,7 @@ public static class SwarmBuilderJobExtensions
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="name">The name of the kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
-    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
+    /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
@@ -87,7 +90,7 @@ public static class SwarmBuilderJobExtensions
     )
         where THandler : class, IJobHandler<TJob>
     {
-        JobJson.RequireNamedEnums(json);
+        JobJson.RequireSafeArguments(json);
         AddQueue(builder, name, json, configure, static scope => scope.GetRequiredService<IJobHandler<TJob>>());
         builder.Services.AddScoped<IJobHandler<TJob>, THandler>();
         return builder;
@@ -100,15 +103,12 @@ public static class SwarmBuilderJobExtensions
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
-    public static ISwarmBuilder AddJobSender<TJob>(
-        this ISwarmBuilder builder,
-        string? name = null,
-        Action<JobOptions>? configure = null
-    ) => builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
+    public static ISwarmBuilder AddJobSender<TJob>(this ISwarmBuilder builder, string? name = null, Action<JobOptions>? configure = null) =>
+        builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
 
     /// <summary>Registers an enqueue-only job kind with a JSON contract. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="json">The JSON contract. It is rejected if it writes an enum as a number without an explicit converter.</param>
+    /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
     /// <param name="name">The name of the kind, as on the hosts that run it. Default: the name of the type.</param>
     /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
@@ -119,7 +119,7 @@ public static class SwarmBuilderJobExtensions
         Action<JobOptions>? configure = null
     )
     {
-        JobJson.RequireNamedEnums(json);
+        JobJson.RequireSafeArguments(json);
         AddQueue(builder, name ?? typeof(TJob).Name, json, configure, getHandler: null);
         return builder;
     }
@@ -155,8 +155,8 @@ public static class SwarmBuilderJobExtensions
         builder.Services.TryAddScoped<THandler>();
         return builder;
 
-        QueueWork Create(WorkOffer offer, JobOptions options, IServiceProvider services) =>
-            new FailureQueueWork<TJob, THandler>(offer.WithHandlesFailures(true), options, services, source.Json);
+        JobWork Create(WorkOffer offer, JobOptions options, IServiceProvider services) =>
+            new FailureJobWork<TJob, THandler>(offer.WithHandlesFailures(true), options, services, source.Json);
 
         void Inherit(JobOptions options, IServiceProvider services)
         {
@@ -215,7 +215,7 @@ public static class SwarmBuilderJobExtensions
         AddWork(builder, name, type, configure, (offer, options, services) =>
         {
             // Clone the offer, so that the kind's former names do not share its schedules.
-            var kind = new TypedQueueWork<TJob>(offer.Clone(), options, services, json, getHandler) { Type = type };
+            var kind = new TypedJobWork<TJob>(offer.Clone(), options, services, json, getHandler) { Type = type };
             services.GetService<DeclaredSchedules>()?.AddTo(kind);
             return kind;
         });
@@ -227,7 +227,7 @@ public static class SwarmBuilderJobExtensions
         string name,
         Type? type,
         Action<JobOptions>? configure,
-        Func<WorkOffer, JobOptions, IServiceProvider, QueueWork> create,
+        Func<WorkOffer, JobOptions, IServiceProvider, JobWork> create,
         Action<JobOptions, IServiceProvider>? postConfigure = null
     )
     {
@@ -251,7 +251,7 @@ public static class SwarmBuilderJobExtensions
                     create(offer.WithWork(ClaimIds.OfWork(WorkKind.Job, former)).WithRenamedTo(id), options, s)
                 ),
             ];
-            QueueWork kind = create(offer, options, s);
+            JobWork kind = create(offer, options, s);
             kind.Aliases = aliases;
             return kind;
         });
@@ -297,6 +297,7 @@ public static class SwarmBuilderJobExtensions
             Queue = queue.Name,
             Concurrency = (uint)queue.Options.Concurrency,
             Limits = queue.Options.Limits.ToMessage(),
+            MaxConcurrency = (uint)(options.MaxConcurrency ?? 0),
             KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
         };
     }

@@ -133,9 +133,12 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 84,
         Level = LogLevel.Warning,
-        Message = "at a stop, the jobs of {Queue} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
+        Message = "at a stop, the jobs of {Kind} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
     )]
-    public static partial void GraceShortened(ILogger logger, string queue, string time);
+    public static partial void GraceShortened(ILogger logger, string kind, string time);
+
+    [LoggerMessage(EventId = 259, Level = LogLevel.Warning, Message = "the outbox job '{Job}' will not run: its predecessor was canceled")]
+    public static partial void OutboxJobCanceled(ILogger logger, string job);
 
     [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
     public static partial void StopNotSaved(ILogger logger, string reason);

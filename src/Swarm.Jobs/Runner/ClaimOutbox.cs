@@ -101,7 +101,12 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     // Reads need a fresh result, and the other two carry a fencing token.
     private static bool IsIdempotent(ClaimCommand command) =>
-        command.ActionCase is ClaimAction.Get or ClaimAction.GetBatch or ClaimAction.Watch or ClaimAction.Checkpoint or ClaimAction.Progress;
+        command.ActionCase
+            is ClaimAction.Get
+                or ClaimAction.GetBatch
+                or ClaimAction.Watch
+                or ClaimAction.Checkpoint
+                or ClaimAction.Progress;
 
     private static void Complete(Pending pending, ClaimResult result)
     {

@@ -55,7 +55,12 @@ internal sealed class LongWaits
         ];
         Dictionary<string, string> queues = work.Where(static w => w.Rules.IsJob)
             .ToDictionary(static w => w.Offer.Work, static w => w.Offer.GetQueueName(), StringComparer.Ordinal);
-        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, waits, executing, queues)) is ({ } caller, { } wanted))
+        if (
+            waits.Find(wait =>
+                WaitsForItself(wait.Caller, wait.Wanted, waits, executing, queues) || WaitsForOwnLimit(wait.Caller, wait.Wanted, work)
+            ) is
+            ({ } caller, { } wanted)
+        )
         {
             string cause =
                 wanted.Work == ClaimIds.Locks
@@ -74,6 +79,13 @@ internal sealed class LongWaits
             );
         }
     }
+
+    private static bool WaitsForOwnLimit(ClaimRun caller, Claim wanted, IEnumerable<ClaimWork> work) =>
+        caller.Work.Offer.MaxConcurrency == 1
+        && wanted.Explanation?.WaitReason == WaitReason.Limit
+        && work.Any(kind => kind.Offer.Work == wanted.Work && GetCurrentName(kind.Offer) == GetCurrentName(caller.Work.Offer));
+
+    private static string GetCurrentName(WorkOffer offer) => offer.RenamedTo.Length > 0 ? offer.RenamedTo : offer.Work;
 
     private static bool WaitsForItself(
         ClaimRun caller,

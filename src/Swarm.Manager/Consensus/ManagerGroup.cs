@@ -208,13 +208,7 @@ internal sealed class ManagerGroup : IOtherManagers
         }
 
         ILogger logger = context.CreateLogger<UnlockKeyWatch>();
-        var unlockKey = new UnlockKeyWatch(
-            context.Writer.Feed,
-            _consensus.Keys,
-            context.CreateMailbox("unlock-key"),
-            keyChanged,
-            logger
-        );
+        var unlockKey = new UnlockKeyWatch(context.Writer.Feed, _consensus.Keys, context.CreateMailbox("unlock-key"), keyChanged, logger);
         context.Parts.Add(unlockKey.Start, unlockKey.DisposeAsync);
 
         var raftConfig = new RaftConfigWatch(context.Writer.Feed, context.CreateMailbox("raft-config"), _consensus.OnRaftConfig);

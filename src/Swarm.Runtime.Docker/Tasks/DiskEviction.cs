@@ -45,7 +45,7 @@ internal sealed class DiskEviction
     /// Measures the containers that are due, and evicts offenders. A measurement that misses the deadline is picked up by a later sample.
     /// Calls must not overlap.
     /// </summary>
-    internal static async Task SampleAsync(Layer[] layers, (long Free, long Total) space, long limit, ILogger logger, Task deadline)
+    internal static async Task EnforceAsync(Layer[] layers, (long Free, long Total) space, long limit, ILogger logger, Task deadline)
     {
         long reserve = Math.Min(MaxReserveBytes, space.Total / 10);
         bool isLow = space.Free < reserve;
@@ -158,7 +158,7 @@ internal sealed class DiskEviction
             // Zeros turn off every rule that depends on free space.
             (long Free, long Total) space = EngineDisk.GetSpace(services.Access, services.Info?.DockerRootDir).GetValueOrDefault();
             tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
-            await SampleAsync(layers, space, services.Options.SandboxDiskLimitBytes, services.Logger, tick);
+            await EnforceAsync(layers, space, services.Options.SandboxDiskLimitBytes, services.Logger, tick);
         }
     }
 

@@ -221,13 +221,16 @@ public sealed class FakeJobs
                 switch (command.ActionCase)
                 {
                     case ClaimAction.Enqueue
-                        when jobs._succeeded.Concat(jobs._failed).Concat(jobs._canceled).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
+                        when jobs
+                            ._succeeded.Concat(jobs._failed)
+                            .Concat(jobs._canceled)
+                            .Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             "the batch has ended, so it accepts no more jobs"
                         );
-                    case ClaimAction.SetSchedule or ClaimAction.RemoveSchedule
-                        when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
+                    case ClaimAction.SetSchedule
+                    or ClaimAction.RemoveSchedule when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             $"the schedule '{command.ScheduleId}' is declared with AddSchedule. Change or remove that call"

@@ -36,7 +36,10 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
 
         string[] ids = (first.Output + second.Succeeded().Output).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal((6, 6), (ids.Length, ids.Distinct().Count()));
-        Assert.Equal("mail:m7\n", (await CtlAsync("jobs", "mail", "--state", "failed", "--error", "ORDER 7", "--since", "1h", "-q")).Output);
+        Assert.Equal(
+            "mail:m7\n",
+            (await CtlAsync("jobs", "mail", "--state", "failed", "--error", "ORDER 7", "--since", "1h", "-q")).Output
+        );
     }
 
     [Fact]
@@ -89,6 +92,7 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
         (await CtlAsync("jobs", "post")).FailedWith("there is no job kind");
         (await CtlAsync("job", "m7")).FailedWith("is not a job ID");
         (await CtlAsync("job", "mail", "m99")).FailedWith("has no job 'm99'");
+        (await CtlAsync("cancel", "post:b")).FailedWith("the job 'post:b' does not exist");
         (await CtlAsync("schedules", "lea")).FailedWith("does not exist");
     }
 

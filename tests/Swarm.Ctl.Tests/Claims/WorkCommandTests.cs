@@ -145,7 +145,7 @@ public sealed class WorkCommandTests
     [InlineData("work delete mail b --failed", "not both")]
     [InlineData("work cancel key/billing x", "has no key 'x'")]
     [InlineData("work cancel mail b", "has already completed")]
-    [InlineData("work cancel post:b", "the job 'post:b' does not exist")]
+    [InlineData("work delete post:b", "the job 'post:b' does not exist")]
     [InlineData("work retry mail:a", "waiting without a delay")]
     [InlineData("work delete mail x", "the job 'mail:x' does not exist")]
     [InlineData("work delete locks import", "You can revoke")]

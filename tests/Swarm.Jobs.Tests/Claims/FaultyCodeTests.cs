@@ -82,7 +82,7 @@ public sealed class FaultyCodeTests : IDisposable
     [Fact]
     public void Job_WithoutPublicSetters_KeepsItsValues_AndADerivedOneIsRejected()
     {
-        var job = new TypedQueueWork<Basket>(
+        var job = new TypedJobWork<Basket>(
             new(),
             new(),
             new ServiceCollection().BuildServiceProvider(),

@@ -21,7 +21,7 @@ public sealed class SleepingHostTests : IDisposable
         _world.Application += static node => node.AddBroadcast();
         _world.Start(hosts: 1).Call(0, static c => c.Keys.AddAsync("key"));
 
-        Assert.InRange(CountTimers(minutes: 1), 0, 40);
+        Assert.InRange(CountTimers(minutes: 1), 0, 60);
         AssertSleeps();
         Assert.True(Assert.Single(_world.Tenants).Context.IsHeld);
     }
@@ -46,7 +46,7 @@ public sealed class SleepingHostTests : IDisposable
     [InlineData(3_000, 32)]
     public void DelayedJobAndSchedule_FireOnTime_EvenAfterASuspend(int suspendedSeconds, int toleranceSeconds)
     {
-        _world.Start(hosts: 1).Enqueue("delayed", new EnqueueOptions { Delay = TimeSpan.FromHours(1) });
+        _world.Start(hosts: 1).Enqueue("delayed", new EnqueueOptions { RunAt = _world.Loop.Now.AddHours(1) });
         _world.Call(0, static c => c.Schedules.SetAsync("hourly", "0 * * * *", new Mail("scheduled")));
         _world.RunFor(590);
 

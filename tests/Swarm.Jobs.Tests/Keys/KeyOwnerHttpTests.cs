@@ -28,6 +28,12 @@ public sealed class KeyOwnerHttpTests : IDisposable
         IKeySet<Idle> keys = first.Services.GetRequiredService<IKeySet<Idle>>();
         using HttpClient http = first.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
         string[] names = ["acme.com", "ACME.com", "evil.example/@x?y#z", "m\u00fcller \U0001F600"];
+
+        // A new lease gets work only after its second renewal.
+        var history = new Api.Ext.JobHistory.JobHistoryClient(first.Services.GetRequiredService<SwarmNode>().Client.Invoker);
+        await Eventually.TrueAsync("both hosts accept work", async () =>
+            (await history.ListHostsAsync(new())).Hosts.Count(static host => !host.Lease.IsStarting) == 2
+        );
         await keys.SetAsync(names);
 
         string[] owners = await Task.WhenAll(names.Select(PostAsync));

@@ -92,6 +92,7 @@ public sealed class CronDialectTests
     [InlineData("0 0 9 ? * MON/2", "UTC", CronDialect.Quartz, "List the values")]
     [InlineData("0 0 9 30W * ?", "UTC", CronDialect.Quartz, "Use LW")]
     [InlineData("0 0 9 ? * 0", "UTC", CronDialect.Quartz, "from 1 to 7")]
+    [InlineData("*/90 * * * *", "UTC", null, "Minutes")]
     [InlineData("0 9 * * *", "UTC", CronDialect.Quartz, "use second, minute")]
     [InlineData("0 15 0/1 1/1 * ? *", "UTC", CronDialect.Hangfire, "which is the year")]
     [InlineData("0 0 12 ? * 2", "UTC", CronDialect.Unix, "use a name, such as MON")]

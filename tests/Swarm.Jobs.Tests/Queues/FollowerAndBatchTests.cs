@@ -342,7 +342,15 @@ public sealed class FollowerAndBatchTests : IDisposable
         _world.Call(0, _ => batch.CloseAsync());
         _world.RunFor(1);
         _world.Call(0, static c => c.Mails.CancelAsync("canceled"));
-        _world.Enqueue("new", new() { UniqueKey = "unique", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
+        _world.Enqueue(
+            "new",
+            new()
+            {
+                UniqueKey = "unique",
+                UniqueUntil = UniqueUntil.Started,
+                OnConflict = OnConflict.Replace,
+            }
+        );
         using ClaimWorld other = new ClaimWorld(seed: 2).Start(hosts: 1);
 
         other.Restore(_world.SaveBackup());

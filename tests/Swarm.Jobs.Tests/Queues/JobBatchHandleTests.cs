@@ -73,8 +73,7 @@ public sealed class JobBatchHandleTests : IDisposable
         Assert.Equal(1, _world.Starts("plain"));
     }
 
-    private JobBatch Start(EnqueueOptions options) =>
-        _world.Call(0, c => c.Batches.StartAsync(new Mail("final"), options));
+    private JobBatch Start(EnqueueOptions options) => _world.Call(0, c => c.Batches.StartAsync(new Mail("final"), options));
 
     private JobChangeOutcome Cancel(JobBatch batch) => _world.Call(0, _ => batch.CancelAsync());
 

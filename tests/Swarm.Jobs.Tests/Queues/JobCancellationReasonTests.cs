@@ -69,6 +69,42 @@ public sealed class JobCancellationReasonTests : IDisposable
         Assert.Equal(JobCancellationReason.Canceled, second.Attempt.CancellationReason);
     }
 
+    [Fact]
+    public void MiddlewareTimeout_IsNamedInTheError()
+    {
+        _world.Application = static node =>
+            node.AddJob<Mail, MailHandler>(static job => job.Retry.MaxRetries = 0).AddJobMiddleware<UnlinkedTimeout>();
+        MailRun run = StartJob(hosts: 1);
+        _world.RunFor(10);
+
+        Assert.Contains("middleware canceled", Find(run).Error!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AbandonedHandler_IsCanceledAndAwaited_AndCannotStartAgain()
+    {
+        List<Func<Task>> lateCalls = [];
+        _world.Application = node =>
+            node.AddJob<Mail, MailHandler>(static job => job.Retry.MaxRetries = 0)
+                .AddJobMiddleware<Impatient>()
+                .Services.AddSingleton(lateCalls);
+        _world.OnMail = static mail => Task.Delay(TimeSpan.FromSeconds(10), mail.Host.Host.Time, CancellationToken.None);
+        _world.Start(hosts: 1).Enqueue("a");
+        _world.RunFor(5);
+
+        MailRun run = Assert.Single(_world.Mails);
+        Assert.True(run.Stop.IsCancellationRequested);
+        Assert.Equal(JobCancellationReason.Middleware, run.Attempt.CancellationReason);
+        Assert.Equal(JobState.Running, Find(run).State);
+        Assert.IsType<InvalidOperationException>(lateCalls[0]().Exception?.InnerException);
+
+        _world.RunFor(10);
+        Assert.Equal(JobState.Failed, Find(run).State);
+        Assert.Single(_world.Mails);
+    }
+
+    private JobInfo Find(MailRun run) => _world.Call(0, c => c.Manager.FindAsync(run.Attempt.JobId))!;
+
     private MailRun StartJob(int hosts)
     {
         _world.OnMail = static run => run.WorkAsync(1_000);
@@ -78,6 +114,20 @@ public sealed class JobCancellationReasonTests : IDisposable
     }
 
     private void Cancel(MailRun run) => _world.Call(0, c => c.Manager.CancelAsync(run.Attempt.JobId));
+
+    private sealed class Impatient(SimulatedMachine machine, List<Func<Task>> lateCalls) : JobMiddleware
+    {
+        public override Task HandleAsync(
+            JobContext context,
+            Func<JobContext, CancellationToken, Task> next,
+            CancellationToken cancellationToken
+        )
+        {
+            lateCalls.Add(() => next(context, cancellationToken));
+            var simulatedTimeout = TimeSpan.FromMilliseconds(200);
+            return next(context, cancellationToken).WaitAsync(simulatedTimeout, machine.Host.Time, cancellationToken);
+        }
+    }
 
     private sealed class UnlinkedTimeout(SimulatedMachine machine) : JobMiddleware
     {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Google.Protobuf;
@@ -50,19 +52,35 @@ public sealed partial class JobEnumTests
         ByteString data = ByteString.CopyFromUtf8(stored.Replace('\'', '"'));
 
         Assert.Throws<UnreadableJobException>(() =>
-            TypedQueueWork<Dictionary<Operation, Operation>>.Deserialize(data, JobJson.Create<Dictionary<Operation, Operation>>())
+            TypedJobWork<Dictionary<Operation, Operation>>.Deserialize(data, JobJson.Create<Dictionary<Operation, Operation>>())
         );
     }
 
     [Fact]
     public void GeneratedContract_WithImplicitNumbers_IsRejectedWithTheFix()
     {
-        JobJson.RequireNamedEnums(NamedEnumJson.Default.Payment);
-        JobJson.RequireNamedEnums(NumericEnumJson.Default.OptedOut);
+        JobJson.RequireSafeArguments(NamedEnumJson.Default.Payment);
+        JobJson.RequireSafeArguments(NumericEnumJson.Default.OptedOut);
 
-        var error = Assert.Throws<ArgumentException>(() => JobJson.RequireNamedEnums(NumericEnumJson.Default.Payment));
+        var error = Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(NumericEnumJson.Default.Payment));
         Assert.Contains("UseStringEnumConverter = true", error.Message, StringComparison.Ordinal);
         Assert.Throws<PermanentJobException>(() => new HostedAttempt().SetResult(new Payment(null, []), NumericEnumJson.Default.Payment));
+    }
+
+    [Fact]
+    public void UnknownName_AppearsInTheError()
+    {
+        var error = Assert.Throws<JsonException>(() => JsonSerializer.Deserialize("\"Void\"", JobJson.Create<Operation>()));
+        Assert.Contains("'Void'", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Stacks_AreRejectedAtAnyDepth()
+    {
+        JobJson.RequireSafeArguments(JobJson.Create<Queue<int>>());
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<Tuple<Stack<int>>>()));
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<List<ConcurrentStack<int>>>()));
+        Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(JobJson.Create<ImmutableStack<int>>()));
     }
 
     private static void AssertStoredAs<T>(string expected, T value)

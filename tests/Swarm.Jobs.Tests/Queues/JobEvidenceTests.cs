@@ -39,7 +39,13 @@ public sealed class JobEvidenceTests : IDisposable
         ClaimCommand success = target.WithFencingToken(first.FencingToken).WithSucceeded(new());
         ClaimCommand enqueue = target
             .WithKey("second")
-            .WithEnqueue(new() { After = ClaimIds.Of(first), Job = new() { Arguments = first.Job.Arguments } });
+            .WithEnqueue(
+                new()
+                {
+                    After = ClaimIds.Of(first),
+                    Job = new() { Arguments = first.Job.Arguments },
+                }
+            );
 
         ClaimResults results = _world.Call(0, c =>
             new Api.Ext.Claims.ClaimsClient(c.Node.Client.Invoker).WriteAsync(new() { Commands = { success, enqueue } }).ResponseAsync
@@ -59,7 +65,17 @@ public sealed class JobEvidenceTests : IDisposable
         _world.Start(hosts: 1).Enqueue("earlier", new() { UniqueKey = key });
         _world.RunFor(5);
         UniqueUntil until = key is null ? UniqueUntil.Expired : UniqueUntil.Completed;
-        string id = _world.Enqueue("first", new() { UniqueKey = key, UniqueUntil = until, Delay = TimeSpan.FromDays(1) }).Id;
+        string id = _world
+            .Enqueue(
+                "first",
+                new()
+                {
+                    UniqueKey = key,
+                    UniqueUntil = until,
+                    Delay = TimeSpan.FromDays(1),
+                }
+            )
+            .Id;
         _world.Call(0, c => deletes ? c.Manager.DeleteAsync(id) : c.Manager.CancelAsync(id));
         _world.RunFor(120);
 
@@ -72,12 +88,13 @@ public sealed class JobEvidenceTests : IDisposable
     [Fact]
     public void Attempts_DeferredFailedAndSucceeded_EachAppearOnce()
     {
-        _world.OnMail = _ => _world.Mails.Count switch
-        {
-            1 or 3 => throw new JobDeferredException(TimeSpan.FromSeconds(1)),
-            2 => throw new IOException(),
-            _ => Task.CompletedTask,
-        };
+        _world.OnMail = _ =>
+            _world.Mails.Count switch
+            {
+                1 or 3 => throw new JobDeferredException(TimeSpan.FromSeconds(1)),
+                2 => throw new IOException(),
+                _ => Task.CompletedTask,
+            };
         string id = _world.Start(hosts: 1).Enqueue("a", new EnqueueOptions()).Id;
         _world.RunFor(300);
 

@@ -81,8 +81,7 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.OnMail = static _ => throw new PermanentJobException("no");
         _world.Application = static node =>
-            node.AddJob<Mail, MailHandler>(static job => job.KeepsArgumentsInHistory = false)
-                .AddJobFailureHandler<Mail, Nothing>();
+            node.AddJob<Mail, MailHandler>(static job => job.KeepsArgumentsInHistory = false).AddJobFailureHandler<Mail, Nothing>();
         _world.Start(hosts: 1).Enqueue("xxxxx", new());
         _world.RunFor(5);
 
@@ -389,10 +388,7 @@ public sealed class JobHistoryTests : IDisposable
         _world.RunFor(10);
 
         Assert.Equal(3, _world.Mails.DistinctBy(static run => run.Host).Count());
-        Assert.True(
-            GetReport().Queues[0].Total
-                is { DurationMs: 18_000, MaxDurationMs: 2_000, MaxWaitedMs: < 200 }
-        );
+        Assert.True(GetReport().Queues[0].Total is { DurationMs: 18_000, MaxDurationMs: 2_000, MaxWaitedMs: < 200 });
     }
 
     [Fact]
@@ -548,13 +544,31 @@ public sealed class JobHistoryTests : IDisposable
     private T Read<T>(Func<HistoryClient, AsyncUnaryCall<T>> call) => Query(invoker => call(new HistoryClient(invoker)));
 
     private JobReport GetReport(string work = "", uint periods = 60, bool byHour = false) =>
-        Read(history => history.GetReportAsync(new() { Work = work, Periods = periods, ByHour = byHour }));
+        Read(history =>
+            history.GetReportAsync(
+                new()
+                {
+                    Work = work,
+                    Periods = periods,
+                    ByHour = byHour,
+                }
+            )
+        );
 
     private ListJobCausesResponse ListCauses(uint offset = 0, uint limit = PageSize) =>
         Read(history => history.ListCausesAsync(new() { Offset = offset, Limit = limit }));
 
     private JobDetails Get(string key, long addedMs = 0) =>
-        Read(history => history.GetJobAsync(new() { Work = "job/mail", Key = key, AddedMs = addedMs }));
+        Read(history =>
+            history.GetJobAsync(
+                new()
+                {
+                    Work = "job/mail",
+                    Key = key,
+                    AddedMs = addedMs,
+                }
+            )
+        );
 
     private List<string> List(ListJobsRequest request)
     {

@@ -76,7 +76,12 @@ public sealed class JobKindTests : IDisposable
     [InlineData(UniqueUntil.Completed)]
     public void Replace_UpdatesAWaitingJob_ButNotARunningOne(UniqueUntil until)
     {
-        var options = new EnqueueOptions { UniqueKey = "k", UniqueUntil = until, OnConflict = OnConflict.Replace };
+        var options = new EnqueueOptions
+        {
+            UniqueKey = "k",
+            UniqueUntil = until,
+            OnConflict = OnConflict.Replace,
+        };
         _world.OnMail = static run => run.WorkAsync(5);
         _world.Start(hosts: 1).Enqueue("first", options with { Delay = TimeSpan.FromHours(1) });
 

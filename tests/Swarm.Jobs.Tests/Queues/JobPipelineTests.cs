@@ -53,12 +53,30 @@ public sealed class JobPipelineTests : IDisposable
     {
         OutboxJob[] jobs =
         [
-            Valid with { FormatVersion = 2 },
-            Valid with { Kind = "lock/" },
-            Valid with { Arguments = "{" },
-            Valid with { Options = "null" },
-            Valid with { Options = """{"unknown":1}""" },
-            Valid with { Options = """{"after":"no id"}""" },
+            Valid with
+            {
+                FormatVersion = 2,
+            },
+            Valid with
+            {
+                Kind = "lock/",
+            },
+            Valid with
+            {
+                Arguments = "{",
+            },
+            Valid with
+            {
+                Options = "null",
+            },
+            Valid with
+            {
+                Options = """{"unknown":1}""",
+            },
+            Valid with
+            {
+                Options = """{"after":"no id"}""",
+            },
         ];
         _world.Start(hosts: 1).Call(0, static c => GetPipeline(c).RelayAsync(Valid));
 
@@ -82,6 +100,20 @@ public sealed class JobPipelineTests : IDisposable
 
         Assert.True(command.Enqueue is { After: "job/mail/a/b", Job: { DelayMs: 2_000, Priority: 1 } });
         Assert.Equal(job, OutboxFormat.Write(command));
+    }
+
+    [Fact]
+    public void Relay_PredecessorWasCanceled_CancelsTheChain()
+    {
+        _world.Start(hosts: 1).Call(0, static c => GetPipeline(c).RelayAsync(Valid with { Options = """{"delay":"01:00:00"}""" }));
+        _world.Call(0, static c => c.Manager.CancelAsync("mail:a"));
+
+        _world.Call(0, static c => GetPipeline(c).RelayAsync(Valid with { Key = "b", Options = """{"after":"mail:a"}""" }));
+        _world.Call(0, static c => GetPipeline(c).RelayAsync(Valid with { Key = "c", Options = """{"after":"mail:b"}""" }));
+        _world.RunFor(5);
+
+        Assert.Empty(_world.Mails);
+        Assert.Equal(JobState.Canceled, _world.Call(0, static c => c.Manager.FindAsync("mail:c"))!.State);
     }
 
     private static JobPipeline GetPipeline(Caller caller) => caller.Services.GetRequiredService<JobPipeline>();

@@ -73,10 +73,7 @@ public sealed class JobQueueTests : IDisposable
         _world.RunFor(1);
         Assert.Equal([true, true, true, true], _world.Tenants.Select(static run => run.IsRunning));
         Assert.Equal(["a", "b", "c", "d"], _world.Call(1, static c => c.Keys.ListAsync()));
-        Assert.Equal(
-            1_234,
-            _world.Call(1, static c => c.Manager.ListAsync(new() { State = JobState.Waiting, Limit = 1_234 })).Count
-        );
+        Assert.Equal(1_234, _world.Call(1, static c => c.Manager.ListAsync(new() { State = JobState.Waiting, Limit = 1_234 })).Count);
     }
 
     [Fact]
@@ -132,10 +129,7 @@ public sealed class JobQueueTests : IDisposable
 
         Assert.Equal("the job 'mail:bad' has failed: IOException: no such mailbox", error.Message);
         Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
-        Assert.Equal(
-            4,
-            Assert.Single(_world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Failed }))).Failures
-        );
+        Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Failed }))).Failures);
         _world.OnMail = static _ => Task.CompletedTask;
         _world.Call(0, static c => c.Manager.RetryAsync("mail:bad"));
         Wait("bad");

@@ -111,6 +111,7 @@ public sealed class RealHostJobTests : IDisposable
 
         Assert.Equal("media", options.Queue);
         Assert.Equal(["a", "b"], options.FormerNames);
+        Assert.True(Read(("MaxConcurrency", "2"), ("Priority", "high")) is { MaxConcurrency: 2, Priority: JobPriority.High });
         Assert.Equal(
             [30, 1, 120, 60],
             new[]
@@ -173,7 +174,7 @@ public sealed class RealHostJobTests : IDisposable
         );
     }
 
-    private static JobOptions GetOptions(IHost host) => host.Services.GetServices<ClaimWork>().OfType<QueueWork>().Single().Options;
+    private static JobOptions GetOptions(IHost host) => host.Services.GetServices<ClaimWork>().OfType<JobWork>().Single().Options;
 
     private static JobOptions Read(params (string Key, string Value)[] keys)
     {

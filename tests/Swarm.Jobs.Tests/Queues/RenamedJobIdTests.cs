@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+
 namespace Swarm.Jobs.Tests;
 
 /// <summary>Tests that an id with a kind's current name finds a job that is stored under a former name.</summary>

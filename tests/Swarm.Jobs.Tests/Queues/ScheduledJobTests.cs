@@ -272,8 +272,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     private void Declare(string cron) =>
-        _world.Application = node =>
-            node.AddSchedule<Invoices>("invoices", cron, configure: static job => job.Retry.MaxRetries = 0);
+        _world.Application = node => node.AddSchedule<Invoices>("invoices", cron, configure: static job => job.Retry.MaxRetries = 0);
 
     private ClaimWorld Start(string cron)
     {

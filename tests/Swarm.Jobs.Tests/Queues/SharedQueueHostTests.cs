@@ -42,6 +42,39 @@ public sealed class SharedQueueHostTests : IDisposable
     }
 
     [Fact]
+    public void Handler_WaitsForItsOwnKindAtItsLimit_IsReported()
+    {
+        _world.Application = static node => node.AddJob<Mail, MailHandler>(static job => job.MaxConcurrency = 1);
+        _world.OnMail = static run => run.Caller.Jobs.EnqueueAndWaitAsync(new Mail("b"), null, run.Stop);
+        _world.Start(hosts: 1).Enqueue("a");
+
+        _world.RunFor(15);
+
+        Assert.Single(_world.Mails);
+        Assert.Equal(1, _world.Logged("which cannot end before it does"));
+    }
+
+    [Fact]
+    public void KindPriority_IsTheDefaultForJobsAndSchedules()
+    {
+        _world.Application = static node =>
+            node.AddJobQueue("default", static queue => queue.Concurrency = 1)
+                .AddJob<Mail, MailHandler>(static job => job.Priority = JobPriority.High)
+                .AddSchedule("declared", "@every 24h", new Mail("a"));
+        _world.Start(hosts: 1).Send(0, new ClaimCommand { Queue = "default", Pause = new() });
+        _world.Call(0, static c => c.Schedules.SetAsync("set", "@every 24h", new Mail("b")));
+        _world.Enqueue("normal", new() { Priority = JobPriority.Normal });
+        _world.Enqueue("high");
+
+        _world.Send(0, new ClaimCommand { Queue = "default", Resume = new() });
+        _world.Until(() => _world.Mails.Count == 2);
+
+        Assert.Equal("high", _world.Mails[0].To);
+        IReadOnlyList<JobScheduleInfo> schedules = _world.Call(0, static c => c.Schedules.ListAsync());
+        Assert.Equal(2, schedules.Count(static s => s is { Queue: "default", Options.Priority: JobPriority.High }));
+    }
+
+    [Fact]
     public void QueuePause_IsRestoredBeforeItsJobs()
     {
         _world.Start(hosts: 1).Send(0, new ClaimCommand { Queue = "default", Pause = new() });

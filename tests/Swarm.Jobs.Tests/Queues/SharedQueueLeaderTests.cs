@@ -111,6 +111,50 @@ public sealed class SharedQueueLeaderTests : IDisposable
     }
 
     [Fact]
+    public void KindLimit_CountsFormerNames_AndTheStrictestHostWins()
+    {
+        _leader.Enqueue("old", "1");
+        _leader.Enqueue("new", "2");
+        _leader.Enqueue("old", "3");
+        _leader.Enqueue("new", "4");
+        AddHost("strict", limit: 1);
+        AddHost("loose", limit: 2);
+        _leader.Elect();
+
+        Assert.Equal("1", _leader.RunningKeys);
+        Assert.Equal(WaitReason.Limit, _leader.GetStatus("new").WaitReason);
+
+        _leader.Send(new() { Queue = "shared", Pause = new() });
+        _leader.Complete("1");
+        _leader.LoseHost("strict");
+        _leader.Send(new() { Queue = "shared", Resume = new() });
+        Assert.Equal("2 3", _leader.RunningKeys);
+
+        _leader.Complete("3");
+        Assert.Equal("2 4", _leader.RunningKeys);
+
+        void AddHost(string name, uint limit)
+        {
+            WorkOffer offer = Offer("new", concurrency: 9).WithMaxConcurrency(limit);
+            _leader.AddHost(name, offer, offer.WithWork("job/old").WithRenamedTo("job/new"));
+        }
+    }
+
+    [Fact]
+    public void PausedKind_StaysPausedAfterARename()
+    {
+        _leader.Enqueue("old", "1");
+        _leader.Send(new() { Work = "job/old", Pause = new() });
+        _leader.AddHost("h", Offer("new"), Offer("old").WithRenamedTo("job/new"));
+        _leader.Enqueue("new", "2");
+        Assert.Empty(_leader.Running);
+
+        _leader.Send(new() { Work = "job/new", Resume = new() });
+        _leader.Elect();
+        Assert.Equal("1 2", _leader.Drain());
+    }
+
+    [Fact]
     public void FormerName_KeepsUniqueKeysAndGroupOrder_AndIsHiddenOnceEmpty()
     {
         _leader.Enqueue("old", "1", new() { Group = "g" });

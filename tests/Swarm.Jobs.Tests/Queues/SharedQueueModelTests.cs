@@ -19,12 +19,27 @@ public sealed class SharedQueueModelTests
     private readonly List<Job> _completedInPeriod = [];
     private readonly HashSet<string> _paused = [];
     private readonly QueueLimits _limits = new();
+    private readonly Dictionary<string, uint> _kindLimits = [];
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void RandomCommandsAndElections_MatchTheModel(int seed)
+    public void RandomCommandsAndElections_MatchTheModel(int seed) => Run(seed);
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void KindLimits_MatchTheModel(int seed)
+    {
+        _kindLimits["b"] = 1;
+        _kindLimits["c"] = 2;
+        Run(seed);
+    }
+
+    private WorkOffer CreateOffer(string kind) =>
+        QueueLeader.Offer(kind, "shared", Concurrency, _limits).WithMaxConcurrency(_kindLimits.GetValueOrDefault(kind));
+
+    private void Run(int seed)
     {
         var random = new SeededRandom((ulong)seed);
         using var leader = new QueueLeader((ulong)seed);
@@ -34,7 +49,7 @@ public sealed class SharedQueueModelTests
         _limits.RatePerPartition = new() { Count = (uint)(2 + random.Next(8)), PeriodMs = PeriodSeconds * 1000 };
         foreach ((string name, string[] kinds) in Hosts)
         {
-            leader.AddHost(name, Array.ConvertAll(kinds, kind => QueueLeader.Offer(kind, "shared", Concurrency, _limits)));
+            leader.AddHost(name, Array.ConvertAll(kinds, CreateOffer));
         }
 
         for (int step = 0; step < 200; step++)
@@ -99,6 +114,7 @@ public sealed class SharedQueueModelTests
         !_paused.Contains(job.Kind)
         && Array.Exists(Hosts, host => host.Kinds.Contains(job.Kind) && IsFree(host.Name))
         && _running.Count < _limits.Total
+        && _running.Count(other => other.Kind == job.Kind) < _kindLimits.GetValueOrDefault(job.Kind, uint.MaxValue)
         && _running.Count(other => other.Partition == job.Partition) < _limits.PerPartition
         && _running.Count + _completedInPeriod.Count < _limits.Rate.Count
         && _running.Concat(_completedInPeriod).Count(other => other.Partition == job.Partition) < _limits.RatePerPartition.Count;

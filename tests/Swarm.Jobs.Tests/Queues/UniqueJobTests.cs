@@ -115,7 +115,15 @@ public sealed class UniqueJobTests : IDisposable
         _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "a" });
         _world.RunFor(1);
 
-        _world.Enqueue("second", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
+        _world.Enqueue(
+            "second",
+            new()
+            {
+                UniqueKey = "a",
+                UniqueUntil = UniqueUntil.Started,
+                OnConflict = OnConflict.Replace,
+            }
+        );
         _world.RunFor(60);
 
         Assert.Equal(["first", "second"], Started);
@@ -128,7 +136,15 @@ public sealed class UniqueJobTests : IDisposable
         _world.OnMail = static run => run.HangAsync(5);
         _world.Start(hosts: 1).Enqueue("first", new() { UniqueKey = "a" });
         _world.RunFor(1);
-        _world.Enqueue("second", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Started, OnConflict = OnConflict.Replace });
+        _world.Enqueue(
+            "second",
+            new()
+            {
+                UniqueKey = "a",
+                UniqueUntil = UniqueUntil.Started,
+                OnConflict = OnConflict.Replace,
+            }
+        );
 
         _world.Call(0, static c => c.Manager.CancelAsync("mail:a"));
         EnqueueResult third = _world.Enqueue("third", new() { UniqueKey = "a", UniqueUntil = UniqueUntil.Failed });

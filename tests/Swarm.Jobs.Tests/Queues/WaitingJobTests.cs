@@ -58,10 +58,7 @@ public sealed class WaitingJobTests : IDisposable
         _world
             .Start(hosts: 4)
             .Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"), new() { UniqueKey = "a", Delay = TimeSpan.FromSeconds(20) }));
-        Task<JobResult>[] waits =
-        [
-            .. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Manager.WaitAsync("mail:a"))),
-        ];
+        Task<JobResult>[] waits = [.. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Manager.WaitAsync("mail:a")))];
         _world.RunFor(18);
 
         switch (fault)
@@ -136,11 +133,7 @@ public sealed class WaitingJobTests : IDisposable
         Assert.Equal((JobWaitReason.NoHost, HealthStatus.Healthy), (_world.Find("a").WaitReason, _world.Machines[1].Health.Status));
 
         _world.RunFor(20);
-        Assert.Contains(
-            "add 'mail' to JobOptions.FormerNames",
-            _world.Machines[1].Health.Description,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("add 'mail' to JobOptions.FormerNames", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         _world.RunFor(1_200);
         Assert.Equal(3, _world.Logged("no host has a handler"));
 
@@ -233,9 +226,7 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     private IEnumerable<JobWaitReason> ListReasons() =>
-        _world
-            .Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Waiting }))
-            .Select(static job => job.WaitReason);
+        _world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Waiting })).Select(static job => job.WaitReason);
 
     private sealed record Letter;
 

@@ -47,7 +47,13 @@ public sealed class ManagerStartupTests
     }
 
     private static void AddNode(IStoreTransaction tx) =>
-        tx.Create(new Node { Id = tx.Ids.NewId(), Spec = new NodeSpec { Annotations = new() } });
+        tx.Create(
+            new Node
+            {
+                Id = tx.Ids.NewId(),
+                Spec = new NodeSpec { Annotations = new() },
+            }
+        );
 
     private static OnDemandController[] Run(params Action<IStoreTransaction>[] commands)
     {

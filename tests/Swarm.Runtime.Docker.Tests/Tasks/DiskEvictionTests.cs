@@ -17,12 +17,12 @@ public sealed class DiskEvictionTests
         Add("blocked", () => blocked.Task);
         Add("writer", static () => Task.FromResult(11 * GiB));
 
-        await SampleAsync(free: 50 * GiB, seconds: 5);
+        await EnforceAsync(free: 50 * GiB, seconds: 5);
         Assert.Equal(["writer"], _evicted);
 
         blocked.SetResult(11 * GiB);
         await _layers[0].Measurement!;
-        await SampleAsync(free: 50 * GiB, seconds: 1);
+        await EnforceAsync(free: 50 * GiB, seconds: 1);
         Assert.Equal(["writer", "blocked"], _evicted);
     }
 
@@ -36,10 +36,10 @@ public sealed class DiskEvictionTests
         Add("idle", static () => Task.FromResult(9 * GiB));
         Add("small", () => Task.FromResult(written));
         Add("large", () => Task.FromResult(2 * written));
-        await SampleAsync(free: 50 * GiB, seconds: 5);
+        await EnforceAsync(free: 50 * GiB, seconds: 5);
 
         written = growth;
-        await SampleAsync(free, seconds: 1);
+        await EnforceAsync(free, seconds: 1);
 
         Assert.Equal(expected, string.Join(' ', _evicted));
     }
@@ -55,11 +55,11 @@ public sealed class DiskEvictionTests
         }
     }
 
-    private async Task SampleAsync(long free, int seconds)
+    private async Task EnforceAsync(long free, int seconds)
     {
         for (int i = 0; i < seconds; i++)
         {
-            Task sample = DiskEviction.SampleAsync([.. _layers], (free, 100 * GiB), 10 * GiB, NullLogger.Instance, Task.CompletedTask);
+            Task sample = DiskEviction.EnforceAsync([.. _layers], (free, 100 * GiB), 10 * GiB, NullLogger.Instance, Task.CompletedTask);
             await sample.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         }
     }

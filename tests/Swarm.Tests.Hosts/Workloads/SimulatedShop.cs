@@ -162,9 +162,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             }
         }
 
-        foreach (
-            Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "job/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
-        )
+        foreach (Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "job/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>())
         {
             // A lease can get an order and end between two calls.
             foreach (string leaseId in (order.Crashes?.LostLeaseIds ?? []).Append(order.LeaseId))

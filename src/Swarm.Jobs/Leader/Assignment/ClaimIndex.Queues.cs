@@ -58,6 +58,11 @@ internal sealed partial class ClaimIndex
             CheckDeclaration(work);
         }
 
+        if (old is null)
+        {
+            UpdateMaxConcurrency(work);
+        }
+
         SetQueue(work, status?.Queue ?? "");
         if (old?.RenamedTo != status?.RenamedTo)
         {
@@ -101,6 +106,10 @@ internal sealed partial class ClaimIndex
             foreach (WorkOffer offer in offers)
             {
                 CheckDeclaration(GetChangedWork(offer.Work));
+                if (offer.MaxConcurrency > 0)
+                {
+                    UpdateMaxConcurrency(Work[offer.Work]);
+                }
             }
 
             if (_queues.TryGetValue(offers.Key, out QueueIndex? queue))
@@ -111,9 +120,20 @@ internal sealed partial class ClaimIndex
         }
     }
 
+    private void UpdateMaxConcurrency(WorkIndex kind)
+    {
+        kind.MaxConcurrency = Hosts
+            .Values.Where(host => host.Offers(kind) && host.GetOffer(kind).MaxConcurrency > 0)
+            .Min(host => (uint?)host.GetOffer(kind).MaxConcurrency);
+        foreach (WorkIndex alias in kind.Aliases)
+        {
+            ChangedWork.Add(alias.Id);
+        }
+    }
+
     private void WakeAliases(ClaimEntry job)
     {
-        if (job.Group.Length > 0)
+        if (job.Group.Length > 0 || job.Work.GetRoom() is not null)
         {
             foreach (WorkIndex alias in job.Work.Aliases)
             {

@@ -27,10 +27,11 @@ internal static class ClaimPlacement
         return well.Count > 0 ? well : reachable;
     }
 
-    /// <summary>Gets whether a work has a ready claim, and both its queue and one of its hosts have room for it.</summary>
+    /// <summary>Gets whether a work has a ready claim, and its own limit, its queue and one of its hosts have room for it.</summary>
     public static bool HasRoom(WorkIndex work, IEnumerable<HostIndex> hosts) =>
         work.Ready.Permitted.Count + work.Suspects.Count > 0
         && work.Queue.Room > 0
+        && work.GetRoom() is null or > 0
         && GetCandidates(work, hosts).Exists(host => host.GetLoad(host.GetPool(work)) < host.GetCapacity(work));
 
     /// <summary>Gives the first claims of a queue to the hosts with the lowest load.</summary>
@@ -76,7 +77,7 @@ internal static class ClaimPlacement
         List<WorkIndex> remaining = [.. kinds];
         while (plan.Count == 0 && remaining.Count > 0)
         {
-            // The plan stops at the first claim whose hosts it has filled. The next plan leaves that kind out.
+            // The plan stops at the first claim whose hosts or kind limit it has filled. The next plan leaves that kind out.
             WorkIndex? first = null;
             foreach (ClaimEntry ready in queue.GetReady(remaining).Take(ClaimLimits.MaxBatch).TakeWhile(Fits))
             {
@@ -118,7 +119,12 @@ internal static class ClaimPlacement
             return rotated;
         }
 
-        bool Fits(ClaimEntry claim) => plan.Count < room && targets[claim.Work].Exists(static target => target.IsFree);
+        bool Fits(ClaimEntry claim) =>
+            plan.Count < room && targets[claim.Work].Exists(static target => target.IsFree) && IsBelowLimit(claim.Work);
+
+        bool IsBelowLimit(WorkIndex kind) => kind.GetRoom() is not { } kindRoom || plan.Count < kindRoom || CountPlanned(kind) < kindRoom;
+
+        int CountPlanned(WorkIndex kind) => plan.Count(other => other.Claim.Work == kind || kind.Aliases.Contains(other.Claim.Work));
 
         void Place(ClaimEntry claim, SuspectPlacement? suspects)
         {
@@ -143,7 +149,7 @@ internal static class ClaimPlacement
             return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
-        if (claim is null || work.Queue.Room == 0 || work.Queue.GetRoom(claim.Partition) == 0)
+        if (claim is null || work.GetRoom() == 0 || work.Queue.Room == 0 || work.Queue.GetRoom(claim.Partition) == 0)
         {
             return WaitReason.Limit;
         }

@@ -46,6 +46,9 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the other names of a renamed job kind. A group is ordered across all of them.</summary>
     public WorkIndex[] Aliases { get; private set; } = [];
 
+    /// <summary>Gets or sets the lowest concurrency limit that a live lease declares for this name. Null if there is none.</summary>
+    public uint? MaxConcurrency { get; set; }
+
     /// <summary>Gets or sets the time since which the kind has had jobs or schedules, but no host.</summary>
     public DateTimeOffset? UnhandledSince { get; set; }
 
@@ -93,6 +96,20 @@ internal sealed class WorkIndex(string id)
         _failingHeads.Min is { } head ? DateTimeOffset.FromUnixTimeMilliseconds(head.FailingSinceMs) : null;
 
     public uint Count(State state) => (uint)_counts[(int)state];
+
+    /// <summary>Gets how many more jobs the kind's own limit lets start, across all of its names. Null if it has no limit.</summary>
+    public long? GetRoom()
+    {
+        uint? limit = MaxConcurrency;
+        long running = Count(State.Running);
+        foreach (WorkIndex alias in Aliases)
+        {
+            limit = limit is null || alias.MaxConcurrency < limit ? alias.MaxConcurrency : limit;
+            running += alias.Count(State.Running);
+        }
+
+        return limit is null ? null : Math.Max(0, limit.Value - running);
+    }
 
     public void Add(ClaimEntry entry)
     {

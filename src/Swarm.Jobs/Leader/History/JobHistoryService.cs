@@ -165,9 +165,7 @@ internal sealed class JobHistoryService(
             };
 
     private static IEnumerable<WorkStatus> SelectQueues(StoreView state, string work) =>
-        work.Length > 0
-            ? [GetQueue(state, work)]
-            : ClaimRecords.GetAllWork(state).Where(IsReported);
+        work.Length > 0 ? [GetQueue(state, work)] : ClaimRecords.GetAllWork(state).Where(IsReported);
 
     // A former name that has had jobs still has their history.
     private static bool IsReported(WorkStatus work) =>

@@ -218,6 +218,7 @@ internal static class LeaseWrites
                 Concurrency = offer.Concurrency,
                 Schedules = { offer.Schedules },
                 Limits = Copy(offer.Limits),
+                MaxConcurrency = offer.MaxConcurrency,
                 Shards = offer.Shards,
                 KeepFailedMs = offer.KeepFailedMs,
             }

@@ -87,7 +87,8 @@ internal static class JobScheduler
         if (newest is null)
         {
             // If no host has the job kind, this may be an outage rather than a deployment.
-            return work.UnusedSince is not null || context.TryUpdateClaims(Remove);
+            // A paused schedule is kept too, or it would come back unpaused with its host.
+            return work.UnusedSince is not null || stored is { IsPaused: true } || context.TryUpdateClaims(Remove);
         }
 
         (string target, DeclaredSchedule wanted) = newest.Schedules[id];

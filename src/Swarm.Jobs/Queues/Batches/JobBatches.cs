@@ -3,11 +3,18 @@ namespace Swarm.Jobs;
 
 internal sealed class JobBatches(JobClient client) : IJobBatches
 {
-    public async Task<JobBatch> StartAsync<TJob>(TJob finalJob, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
+    public async Task<JobBatch> StartAsync<TJob>(
+        TJob finalJob,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         if (options is { After: not null } or { UniqueUntil: UniqueUntil.Started } or { OnConflict: OnConflict.Replace })
         {
-            throw new ArgumentException("A batch's final job cannot use After, UniqueUntil.Started or OnConflict.Replace.", nameof(options));
+            throw new ArgumentException(
+                "A batch's final job cannot use After, UniqueUntil.Started or OnConflict.Replace.",
+                nameof(options)
+            );
         }
 
         EnqueueResult result = await client.EnqueueAsync(finalJob, options, static c => c.Enqueue.WaitsForBatch = true, cancellationToken);

@@ -125,7 +125,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         CancellationToken cancellationToken
     )
     {
-        TypedQueueWork<TJob> queue = catalog.GetQueue<TJob>();
+        TypedJobWork<TJob> queue = catalog.GetKind<TJob>();
         ArgumentNullException.ThrowIfNull(job);
         return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
 
@@ -149,7 +149,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     /// <summary>Runs the middleware around a call that stores a job.</summary>
     public Task<EnqueueResult> RunMiddlewareAsync<TJob>(
         TJob job,
-        QueueWork queue,
+        JobWork queue,
         EnqueueOptions options,
         Func<TJob, EnqueueOptions, CancellationToken, Task<EnqueueResult>> send,
         CancellationToken cancellationToken
@@ -169,7 +169,10 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 ArgumentNullException.ThrowIfNull(context);
                 if (context.Job is not TJob arguments || context.Kind != queue.Name)
                 {
-                    throw new ArgumentException("Middleware cannot change a job's type or kind. Enqueue another job instead.", nameof(context));
+                    throw new ArgumentException(
+                        "Middleware cannot change a job's type or kind. Enqueue another job instead.",
+                        nameof(context)
+                    );
                 }
 
                 if (index == all.Length)
@@ -177,7 +180,8 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                     return await send(arguments, GetFinalOptions(context), token);
                 }
 
-                Task<EnqueueResult>? call = all[index].EnqueueAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token);
+                Task<EnqueueResult>? call = all[index]
+                    .EnqueueAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token);
                 return (call is null ? null : await call)
                     ?? throw new InvalidOperationException(
                         $"{all[index].GetType().Name}.EnqueueAsync has returned null. Return the result of next."
@@ -187,7 +191,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     }
 
     /// <exception cref="ArgumentException">An option is not valid.</exception>
-    public ClaimCommand CreateCommand(QueueWork queue, ByteString data, EnqueueOptions options)
+    public ClaimCommand CreateCommand(JobWork queue, ByteString data, EnqueueOptions options)
     {
         Validate(options);
         string id = options.UniqueKey is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.UniqueKey);
@@ -197,7 +201,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             IsKeyGenerated = options.UniqueKey is null,
             Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
             Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
-            Priority = (int)options.Priority,
+            Priority = (int)(options.Priority ?? queue.Options.Priority),
             Arguments = data,
             Headers = HeaderCodec.Write(options.Headers),
             DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
@@ -248,10 +252,12 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 "UniqueUntil and OnConflict require a UniqueKey",
             ({ UniqueUntil: UniqueUntil.Started } or { OnConflict: OnConflict.Replace }) and not { After: null, Batch: null } =>
                 "A job with After or Batch cannot use UniqueUntil.Started or OnConflict.Replace",
-            { After: { } after } when GetClaimId(after).Length == 0 => $"After is '{after}', which is not a job id. Pass an EnqueueResult.Id",
+            { After: { } after } when GetClaimId(after).Length == 0 =>
+                $"After is '{after}', which is not a job id. Pass an EnqueueResult.Id",
             { Batch: { } batch } when GetClaimId(batch.Id).Length == 0 => $"'{batch.Id}' is not a batch id. Get the batch from IJobBatches",
-            _ when !Enum.IsDefined(options.UniqueUntil) || !Enum.IsDefined(options.OnConflict) || !Enum.IsDefined(options.Priority) =>
-                "Use defined values for UniqueUntil, OnConflict and Priority",
+            _ when !Enum.IsDefined(options.UniqueUntil) || !Enum.IsDefined(options.OnConflict) =>
+                "Use defined values for UniqueUntil and OnConflict",
+            { Priority: { } priority } when !Enum.IsDefined(priority) => "Use a defined value for Priority",
             _ => null,
         };
         if (problem is not null)

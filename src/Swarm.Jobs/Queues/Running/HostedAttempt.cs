@@ -49,7 +49,7 @@ internal sealed class HostedAttempt : JobAttempt
         }
     }
 
-    public static HostedAttempt Of(Claim claim, QueueWork kind, (ClaimRun, ClaimRunner)? holder) =>
+    public static HostedAttempt Of(Claim claim, JobWork kind, (ClaimRun, ClaimRunner)? holder) =>
         new()
         {
             JobId = $"{kind.Name}:{claim.Key}",

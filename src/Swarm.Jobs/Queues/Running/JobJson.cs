@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,6 +12,15 @@ namespace Swarm.Jobs;
 /// <summary>Creates and checks the JSON contracts of job arguments and results. Thread-safe.</summary>
 internal static class JobJson
 {
+    private static readonly HashSet<Type> Stacks =
+    [
+        typeof(Stack<>),
+        typeof(ConcurrentStack<>),
+        typeof(ImmutableStack<>),
+        typeof(IImmutableStack<>),
+        typeof(System.Collections.Stack),
+    ];
+
     private static JsonSerializerOptions? _options;
 
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
@@ -26,12 +37,21 @@ internal static class JobJson
         return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
     }
 
-    /// <exception cref="ArgumentException">The contract writes an enum as a number, and no converter asks for that.</exception>
-    public static void RequireNamedEnums(JsonTypeInfo json)
+    /// <exception cref="ArgumentException">The contract has a stack or a numeric enum without an explicit converter.</exception>
+    public static void RequireSafeArguments(JsonTypeInfo json)
     {
         if (FindProblem(json) is { } problem)
         {
             throw new ArgumentException(problem, nameof(json));
+        }
+
+        if (Find(json, static part => part.Kind == JsonTypeInfoKind.Enumerable && IsStack(part.Type), []) is { } stack)
+        {
+            throw new ArgumentException(
+                $"The job {json.Type.Name} contains a stack ({stack.Name}), which JSON reads back in reverse order. "
+                    + "Use an array or a List<T>, or add a [JsonConverter] that preserves the order.",
+                nameof(json)
+            );
         }
     }
 
@@ -39,7 +59,7 @@ internal static class JobJson
     public static string? FindProblem(JsonTypeInfo json)
     {
         ArgumentNullException.ThrowIfNull(json);
-        if (json.Options == _options || FindNumericEnum(json, []) is not { } type)
+        if (json.Options == _options || Find(json, IsNumericEnum, []) is not { } type)
         {
             return null;
         }
@@ -50,16 +70,22 @@ internal static class JobJson
             + $"To keep numbers, add [JsonConverter(typeof(JsonNumberEnumConverter<{type.Name}>))] to the enum or property.";
     }
 
-    private static Type? FindNumericEnum(JsonTypeInfo json, HashSet<Type> seen)
+    private static bool IsStack(Type? type) =>
+        type is not null && (Stacks.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type) || IsStack(type.BaseType));
+
+    private static bool IsNumericEnum(JsonTypeInfo json) =>
+        json.Type.IsEnum && !json.Type.IsDefined(typeof(JsonConverterAttribute), inherit: false) && WritesNumber(json);
+
+    private static Type? Find(JsonTypeInfo json, Func<JsonTypeInfo, bool> matches, HashSet<Type> seen)
     {
         if (json.Options.Converters.Any(converter => converter.CanConvert(json.Type)))
         {
             return null;
         }
 
-        if (json.Type.IsEnum)
+        if (matches(json))
         {
-            return !json.Type.IsDefined(typeof(JsonConverterAttribute), inherit: false) && WritesNumber(json) ? json.Type : null;
+            return json.Type;
         }
 
         // Dictionary keys are always written by name.
@@ -72,7 +98,7 @@ internal static class JobJson
 
         foreach (Type part in parts.OfType<Type>().Where(seen.Add))
         {
-            if (json.Options.TryGetTypeInfo(part, out JsonTypeInfo? nested) && FindNumericEnum(nested, seen) is { } found)
+            if (json.Options.TryGetTypeInfo(part, out JsonTypeInfo? nested) && Find(nested, matches, seen) is { } found)
             {
                 return found;
             }

@@ -23,5 +23,6 @@ internal sealed class JobLogScope(JobAttempt attempt) : IReadOnlyList<KeyValuePa
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    public override string ToString() => $"JobQueue:{attempt.Queue} JobId:{attempt.JobId} JobAttempt:{attempt.Number} JobKind:{attempt.Kind}";
+    public override string ToString() =>
+        $"JobQueue:{attempt.Queue} JobId:{attempt.JobId} JobAttempt:{attempt.Number} JobKind:{attempt.Kind}";
 }

@@ -12,7 +12,7 @@ internal sealed class DeclaredSchedules(IServiceProvider services)
 
     /// <exception cref="ArgumentException">A schedule is not valid.</exception>
     /// <exception cref="InvalidOperationException">A schedule has no cron expression, or the schedules are too large.</exception>
-    public void AddTo<TJob>(TypedQueueWork<TJob> kind)
+    public void AddTo<TJob>(TypedJobWork<TJob> kind)
     {
         if (kind.Offer.RenamedTo.Length > 0)
         {
@@ -36,7 +36,7 @@ internal sealed class DeclaredSchedules(IServiceProvider services)
                 {
                     Arguments = entry.Job is TJob job ? kind.Serialize(job) : ByteString.Empty,
                     Partition = entry.Options.Partition ?? "",
-                    Priority = (int)entry.Options.Priority,
+                    Priority = (int)(entry.Options.Priority ?? kind.Options.Priority),
                     KeepMs = (long)kind.Options.Retention.TotalMilliseconds,
                 },
             };

@@ -27,7 +27,7 @@ internal sealed class JobSchedules(IServiceProvider scope) : JobScheduleClient(n
         id = CheckId(id);
         options ??= new JobScheduleOptions();
         ScheduleRule rule = _parser.Parse(id, cron, options);
-        TypedQueueWork<TJob> kind = _client.Catalog.GetQueue<TJob>();
+        TypedJobWork<TJob> kind = _client.Catalog.GetKind<TJob>();
         ArgumentNullException.ThrowIfNull(job);
         var jobOptions = new EnqueueOptions { Partition = options.Partition, Priority = options.Priority };
         await _client.RunMiddlewareAsync<TJob>(job, kind, jobOptions, SendAsync, cancellationToken);
@@ -53,6 +53,6 @@ internal sealed class JobSchedules(IServiceProvider scope) : JobScheduleClient(n
         ScheduleParser.CheckId(id);
 
         // A schedule without arguments is named after its job kind, and kind names ignore case.
-        return _client.Catalog.FindQueue(id) is TypedQueueWork<EmptyJob> kind ? kind.Name : id;
+        return _client.Catalog.FindKind(id) is TypedJobWork<EmptyJob> kind ? kind.Name : id;
     }
 }

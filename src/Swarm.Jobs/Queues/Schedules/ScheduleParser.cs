@@ -64,8 +64,8 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
                 "with RunAll, the misfires would replace each other. Use another Overlap",
             { Partition: { } partition } when !ClaimIds.IsValidKey(partition) =>
                 $"use a Partition of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters",
-            _ when !Enum.IsDefined(options.Misfire) || !Enum.IsDefined(options.Overlap) || !Enum.IsDefined(options.Priority) =>
-                "use defined values for Misfire, Overlap and Priority",
+            _ when !Enum.IsDefined(options.Misfire) || !Enum.IsDefined(options.Overlap) => "use defined values for Misfire and Overlap",
+            { Priority: { } priority } when !Enum.IsDefined(priority) => "use a defined value for Priority",
             _ => null,
         };
         if (error is not null)

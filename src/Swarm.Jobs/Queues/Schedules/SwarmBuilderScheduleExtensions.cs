@@ -78,8 +78,12 @@ public static class SwarmBuilderScheduleExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(cron);
-        SwarmBuilderJobExtensions.AddQueue<EmptyJob>(builder, name, EmptyJobJson.Default.EmptyJob, configure, static scope =>
-            new HandlerAdapter(scope.GetRequiredService<THandler>())
+        SwarmBuilderJobExtensions.AddQueue<EmptyJob>(
+            builder,
+            name,
+            EmptyJobJson.Default.EmptyJob,
+            configure,
+            static scope => new HandlerAdapter(scope.GetRequiredService<THandler>())
         );
         builder.Services.TryAddScoped<THandler>();
         return Declare(builder, new DeclaredSchedules.Entry(name.ToLowerInvariant(), cron, options ?? new(), JobType: null, Job: null));

@@ -288,9 +288,7 @@ public sealed class TwoClustersTests
 
         public void AssertKeptJobs() =>
             Assert.All([Older, Younger], numbers =>
-                Assert.NotNull(
-                    ClaimRecords.FindClaim(FindLeader(numbers)!.Node.Manager!.Writer.Committed, ClaimIds.Of("job/note", "kept"))
-                )
+                Assert.NotNull(ClaimRecords.FindClaim(FindLeader(numbers)!.Node.Manager!.Writer.Committed, ClaimIds.Of("job/note", "kept")))
             );
 
         private SimulatedPod? FindLeader(int[] numbers) =>

@@ -6,12 +6,12 @@ using Swarm.Api.Ext;
 namespace Swarm.Jobs;
 
 /// <summary>The job kind to which the leader adds a job for each failed job of another kind.</summary>
-internal sealed class FailureQueueWork<TJob, THandler>(
+internal sealed class FailureJobWork<TJob, THandler>(
     WorkOffer offer,
     JobOptions options,
     IServiceProvider services,
     JsonTypeInfo<TJob> json
-) : QueueWork(offer, options, services)
+) : JobWork(offer, options, services)
     where THandler : class, IJobHandler<FailedJob<TJob>>
 {
     public override object Read(JobRecord job)
@@ -19,7 +19,7 @@ internal sealed class FailureQueueWork<TJob, THandler>(
         Claim.Types.Failure failure = job.Failure ?? new();
         return new FailedJob<TJob>
         {
-            Job = TypedQueueWork<TJob>.Deserialize(job.Arguments, json),
+            Job = TypedJobWork<TJob>.Deserialize(job.Arguments, json),
             Id = $"{Name[..^ClaimIds.FailureSuffix.Length]}:{failure.Key}",
             Error = new JobError { Message = failure.Error, ExceptionType = failure.ErrorType.Length == 0 ? null : failure.ErrorType },
         };

@@ -15,13 +15,13 @@ namespace Swarm.Jobs;
 /// <param name="services">The services of the application.</param>
 /// <param name="json">Converts the jobs.</param>
 /// <param name="getHandler">Gets the handler from a scope. Null if this host only enqueues.</param>
-internal sealed class TypedQueueWork<TJob>(
+internal sealed class TypedJobWork<TJob>(
     WorkOffer offer,
     JobOptions options,
     IServiceProvider services,
     JsonTypeInfo<TJob> json,
     Func<IServiceProvider, IJobHandler<TJob>>? getHandler
-) : QueueWork(offer, options, services)
+) : JobWork(offer, options, services)
 {
     public override bool IsOffered => getHandler is not null && base.IsOffered;
 

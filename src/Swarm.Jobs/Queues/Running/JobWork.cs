@@ -8,7 +8,7 @@ using Swarm.Hosting;
 namespace Swarm.Jobs;
 
 /// <summary>Runs the attempts of the jobs of one kind, and decides about their retries.</summary>
-internal abstract class QueueWork(WorkOffer offer, JobOptions options, IServiceProvider services) : ClaimWork(offer)
+internal abstract class JobWork(WorkOffer offer, JobOptions options, IServiceProvider services) : ClaimWork(offer)
 {
     // The timeouts of the handler's own calls fire right after a pause.
     private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
@@ -97,7 +97,19 @@ internal abstract class QueueWork(WorkOffer offer, JobOptions options, IServiceP
         await using AsyncServiceScope scope = _scopes.CreateAsyncScope();
         scope.ServiceProvider.GetRequiredService<CurrentJob>().Attempt = attempt;
         JobMiddleware[] middleware = _hasMiddleware ? [.. scope.ServiceProvider.GetServices<JobMiddleware>()] : [];
-        await CallAsync(0, new JobContext(job, attempt), stop);
+        HandlerCalls? calls = _hasMiddleware ? new HandlerCalls(attempt, stop) : null;
+        try
+        {
+            await using (calls)
+            {
+                await CallAsync(0, new JobContext(job, attempt), stop);
+            }
+        }
+        catch (OperationCanceledException e) when (attempt.CancellationReason == JobCancellationReason.Middleware)
+        {
+            // A canceled task would lose this message on its way to the runner.
+            throw new TimeoutException("job middleware canceled the attempt", e);
+        }
 
         Task CallAsync(int index, JobContext context, CancellationToken token)
         {
@@ -121,13 +133,13 @@ internal abstract class QueueWork(WorkOffer offer, JobOptions options, IServiceP
                 : StartAsync(context.Job, token);
         }
 
-        async Task StartAsync(object arguments, CancellationToken token)
+        Task StartAsync(object arguments, CancellationToken token) =>
+            calls is null ? RunHandlerAsync(arguments, token) : calls.RunAsync(linked => RunHandlerAsync(arguments, linked), token);
+
+        async Task RunHandlerAsync(object arguments, CancellationToken token)
         {
-            // Whatever token the middleware passes, the handler must still stop when the host loses its lease.
-            using CancellationTokenSource? linked = token == stop ? null : CancellationTokenSource.CreateLinkedTokenSource(token, stop);
-            attempt.MiddlewareToken = linked is null ? CancellationToken.None : token;
             using ITimer? started = attempt.Holder is var (run, runner) ? ReportStartLater(run, runner) : null;
-            await CallHandlerAsync(scope.ServiceProvider, arguments, attempt, linked?.Token ?? stop);
+            await CallHandlerAsync(scope.ServiceProvider, arguments, attempt, token);
         }
     }
 
