@@ -46,7 +46,7 @@ public interface IJobSchedules
     /// <returns>Whether the schedule was changed, was not paused, or does not exist.</returns>
     Task<JobChangeOutcome> ResumeAsync(string id, CancellationToken cancellationToken = default);
 
-    /// <summary>Removes a schedule. Jobs that are already enqueued still run.</summary>
+    /// <summary>Removes a schedule, and cancels its occurrences that have never started. Triggered runs are not canceled.</summary>
     /// <returns>Whether the schedule was removed or does not exist.</returns>
     /// <remarks>Throws a <c>SwarmException</c> with the code <c>FailedPrecondition</c> while a running host declares it.</remarks>
     Task<JobChangeOutcome> RemoveAsync(string id, CancellationToken cancellationToken = default);

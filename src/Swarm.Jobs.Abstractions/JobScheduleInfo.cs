@@ -29,7 +29,8 @@ public sealed class JobScheduleInfo
     /// <value>Null if the schedule never fires again, and possibly for a moment after its expression changes.</value>
     public DateTimeOffset? NextTime { get; init; }
 
-    /// <summary>Gets the most recently enqueued run, whether scheduled or triggered. Null if none is known.</summary>
+    /// <summary>Gets the most recently started run, whether scheduled or triggered.</summary>
+    /// <value>The most recently enqueued run if none has started, or null if none is known.</value>
     public JobScheduleRun? LastRun { get; init; }
 
     /// <summary>Gets what is wrong, such as a failed or missed occurrence. Null if the schedule is healthy.</summary>

@@ -5,7 +5,7 @@ namespace Swarm.Jobs;
 public sealed record JobScheduleOptions
 {
     /// <summary>Gets the IANA or Windows time zone of the cron expression, such as <c>Europe/Vienna</c>.</summary>
-    /// <value>Default: <c>UTC</c>.</value>
+    /// <value>Default: <c>UTC</c>. <c>Local</c> is the leader's local time zone, so all hosts must have the same one.</value>
     public string TimeZone { get; init; } = "UTC";
 
     /// <summary>Gets what happens to occurrences that are missed during an outage.</summary>

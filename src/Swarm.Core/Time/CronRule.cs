@@ -91,12 +91,14 @@ public sealed class CronRule
     /// <summary>Parses a cron expression or an interval such as <c>@every 90s</c>. An expression that never fires is valid.</summary>
     /// <param name="expression">The cron expression or the interval.</param>
     /// <param name="dialect">How to interpret a cron expression. Every dialect supports a leading seconds field.</param>
-    /// <param name="timeZoneName">The name of the time zone.</param>
+    /// <param name="timeZoneName">An IANA or Windows time zone, or <c>Local</c> for this machine's.</param>
     /// <param name="start">The time from which an interval counts.</param>
     /// <param name="rule">The rule, with the default overlap policy and deadline.</param>
     /// <param name="error">Why the expression or the time zone is not valid.</param>
     /// <param name="zone">The time zone to use instead of the one with this name.</param>
-    [Experimental("SWARM001")]
+    /// <returns>Whether the expression and the time zone are valid. If so, <see cref="GetNext"/> previews the occurrences.</returns>
+    /// <exception cref="ArgumentNullException">The expression or the time zone name is null.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The dialect is undefined.</exception>
     public static bool TryParse(
         string expression,
         CronDialect dialect,
@@ -114,6 +116,8 @@ public sealed class CronRule
             throw new ArgumentOutOfRangeException(nameof(dialect));
         }
 
+        // .NET reports this id when it cannot name the local zone, as with a mounted /etc/localtime.
+        zone ??= timeZoneName == "Local" ? TimeZoneInfo.Local : null;
         rule = null;
         if (expression.StartsWith(Every, StringComparison.OrdinalIgnoreCase))
         {

@@ -323,6 +323,60 @@ public sealed class ScheduleTests : IDisposable
         Assert.Equal(JobChangeOutcome.NotFound, _world.Call(0, static c => c.Schedules.PauseAsync("a")));
     }
 
+    [Fact]
+    public void LocalTimeZone_IsAccepted_AndMatchesThePreview()
+    {
+        _world.Start(hosts: 1);
+        Set("a", "7 3 * * *", new() { TimeZone = "Local" });
+        _world.RunFor(1);
+
+        Assert.True(CronRule.TryParse("7 3 * * *", CronDialect.Unix, "Local", default, out CronRule? rule, out _));
+        Assert.Equal(TimeZoneInfo.Local, rule.TimeZone);
+        Assert.Equal(rule.GetNext(_world.Loop.Now), Find("a")!.NextTime);
+    }
+
+    [Fact]
+    public void LastRun_IsTheLatestToStart_WhileOthersWait()
+    {
+        _world.OnMail = static run => run.WorkAsync(10);
+        _world.Start(hosts: 1);
+        Set("a", "@daily");
+        string[] ids = [Trigger(), Trigger(), Trigger()];
+
+        foreach (string id in ids)
+        {
+            _world.RunFor(5);
+            Assert.Equal(id, Find("a")!.LastRun!.JobId);
+            _world.RunFor(5);
+        }
+
+        _world.RunFor(5);
+        _world.Call(0, static c => c.Manager.PauseQueueAsync("default"));
+        Trigger();
+        Assert.Equal(ids[2], Find("a")!.LastRun!.JobId);
+
+        string Trigger() => _world.Call(0, static c => c.Schedules.TriggerAsync("a")).Id;
+    }
+
+    [Fact]
+    public void Remove_CancelsWaitingOccurrences_ButNotRunningOrTriggeredJobs()
+    {
+        _world.OnMail = static run => run.WorkAsync(150);
+        WithConcurrency(1).Start(hosts: 1);
+        Set("a", "* * * * *", new() { Overlap = OverlapPolicy.Allow });
+        _world.RunFor(190);
+        Assert.True(Find("a")!.LastRun is { State: JobState.Running, StartedAt: not null });
+        _world.Call(0, static c => c.Schedules.TriggerAsync("a"));
+
+        _world.Call(0, static c => c.Schedules.RemoveAsync("a"));
+        _world.RunFor(1);
+
+        Assert.Equal(JobState.Canceled, _world.Find("a@2026-01-01T00:02Z").State);
+        Assert.False(_world.Mails[0].Stop.IsCancellationRequested);
+        _world.RunFor(400);
+        Assert.Equal(["00:01:00", ""], Times);
+    }
+
     private ClaimWorld WithConcurrency(int concurrency)
     {
         _world.Application = node => node.AddJob<Mail, MailHandler>().AddJobQueue("default", queue => queue.Concurrency = concurrency);

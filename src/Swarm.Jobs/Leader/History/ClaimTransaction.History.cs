@@ -139,6 +139,14 @@ internal sealed partial class ClaimTransaction
             WaitedMs = Math.Max(0, NowMs - due),
             Host = host,
         };
+
+        // The key only differs if the schedule's jobs overlap or queue up, so most starts need no extra write.
+        JobSchedule? schedule = claim.Job.Planned is { } planned ? FindSchedule(planned.ScheduleId) : null;
+        if (schedule is not null && schedule.Work == claim.Work && schedule.LastJobKey != claim.Key)
+        {
+            schedule.LastJobKey = claim.Key;
+            Write(schedule);
+        }
     }
 
     private void WriteHistory()

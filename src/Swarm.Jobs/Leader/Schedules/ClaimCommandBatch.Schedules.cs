@@ -60,6 +60,7 @@ internal sealed partial class ClaimCommandBatch
             case Action.SetSchedule:
                 return SetSchedule(command, stored);
             case Action.RemoveSchedule when stored is not null:
+                ScheduledJobs.CancelUnstarted(claims, stored);
                 claims.RemoveSchedule(stored);
                 return Success;
             case Action.RemoveSchedule:
@@ -133,7 +134,7 @@ internal sealed partial class ClaimCommandBatch
 
             AddBytes(work, claims.Enqueue(claim));
             work.Waiting++;
-            schedule.LastJobKey = jobId;
+            ScheduledJobs.TrackEnqueued(claims, schedule, jobId);
             claims.Write(schedule);
         }
 

@@ -47,10 +47,13 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     /// <summary>Gets whether a schedule runs a handler without arguments, whose job kind is named after it.</summary>
     public static bool HasDedicatedKind(JobSchedule stored) => stored is { IsDeclared: true, Job.Arguments.IsEmpty: true };
 
-    /// <summary>Fills in the last job of a schedule for a response, from the history if the job has been deleted.</summary>
+    /// <summary>Fills in the last job of a schedule for a response, preferring the latest one that has started.</summary>
     public static JobSchedule AddLastJob(IStoreReader state, JobSchedule copy)
     {
-        if (ClaimRecords.FindClaim(state, ClaimIds.Of(copy.Work, copy.LastJobKey)) is { } job)
+        List<JobRun> runs = [.. HistoryRecords.FindRuns(state, copy)];
+        JobRun? started = runs.Where(static run => run.StartedMs > 0).MaxBy(static run => run.StartedMs);
+        Claim? job = ClaimRecords.FindClaim(state, ClaimIds.Of(copy.Work, copy.LastJobKey));
+        if (job is not null && (started is null || job.Job.LastRun is { StartedMs: > 0 }))
         {
             copy.LastJobState = job.State;
             copy.LastJob = new JobRun
@@ -66,8 +69,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             return copy;
         }
 
-        List<JobRun> runs = [.. HistoryRecords.FindRuns(state, copy)];
-        copy.LastJob = runs.Find(run => run.Key == copy.LastJobKey) ?? runs.FirstOrDefault();
+        copy.LastJob = started ?? runs.Find(run => run.Key == copy.LastJobKey) ?? runs.FirstOrDefault();
         copy.LastJobState = copy.LastJob?.Outcome switch
         {
             JobRun.Types.Outcome.Succeeded => State.Succeeded,
@@ -76,6 +78,28 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             _ => State.Waiting,
         };
         return copy;
+    }
+
+    /// <summary>Makes a new job the schedule's last one, unless that would hide a started job that is not yet in its history.</summary>
+    public static void TrackEnqueued(ClaimTransaction claims, JobSchedule changed, string key)
+    {
+        Claim? last = ClaimRecords.FindClaim(claims.Store, ClaimIds.Of(changed.Work, changed.LastJobKey));
+        if (last is not { State: State.Waiting or State.Running, Job.LastRun: not null })
+        {
+            changed.LastJobKey = key;
+        }
+    }
+
+    /// <summary>Cancels the occurrences that no host has ever received. The overlap limit bounds their number.</summary>
+    public static void CancelUnstarted(ClaimTransaction claims, JobSchedule stored)
+    {
+        foreach (PlannedRun run in stored.Status.History.Where(static run => run.Outcome == Outcome.Running))
+        {
+            if (claims.Find(ClaimIds.Of(stored.Work, FormatKey(stored, run))) is { State: State.Waiting, FencingToken: 0 } job)
+            {
+                claims.Cancel(job);
+            }
+        }
     }
 
     /// <summary>Checks the sizes of a rule, and returns a copy without unknown fields.</summary>
@@ -215,7 +239,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         {
             CancelReplaced(claims);
             changed.Runs = starting.Run;
-            changed.LastJobKey = GetKey(starting);
+            TrackEnqueued(claims, changed, GetKey(starting));
             AddJob(claims, changed, starting);
         }
 
@@ -254,11 +278,13 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         claims.Enqueue(claim);
     }
 
-    private string GetKey(PlannedRun run)
+    private string GetKey(PlannedRun run) => FormatKey(schedule, run);
+
+    private static string FormatKey(JobSchedule stored, PlannedRun run)
     {
         DateTime time = run.Times.First.ToDateTime();
         string text = time.ToString(time.Second == 0 ? "yyyy-MM-dd'T'HH:mm'Z'" : "yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        return HasDedicatedKind(schedule) ? text : $"{schedule.Id}@{text}";
+        return HasDedicatedKind(stored) ? text : $"{stored.Id}@{text}";
     }
 
     private Claim? FindJob(PlannedRun run, IStoreReader? state = null) =>
