@@ -30,9 +30,10 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
     {
         ulong leader = consensus.Node.Leader;
 
-        // At the start of an election, the others may still name the lost leader.
+        // At the start of an election, the others may still name the lost leader. An existing detour is kept, however:
+        // over a one-way link the leader comes and goes, and the probes end a detour that no longer works.
         return leader == 0
-            ? mailbox.Time.GetUtcNow() - forwarding.NoLeaderSince >= consensus.Node.ElectionTimeout
+            ? forwarding.Detour is not null || mailbox.Time.GetUtcNow() - forwarding.NoLeaderSince >= consensus.Node.ElectionTimeout
             : consensus.Transport.IsUnreachable(leader);
     }
 
