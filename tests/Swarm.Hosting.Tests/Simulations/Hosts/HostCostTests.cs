@@ -33,7 +33,7 @@ public sealed class HostCostTests
 
     [Fact]
     public void Start_OneHostAfterAKill_WaitsForNoLeaseAndNoRestartDelay() =>
-        AssertCosts(new(Kilobytes: 3_000, Messages: 0, Entries: 5, Timers: 2), hosts: 1, static world =>
+        AssertCosts(new(Kilobytes: 3_000, Messages: 0, Entries: 6, Timers: 1), hosts: 1, static world =>
         {
             world.Kill(world.Machines[0]);
             world.Start(world.Machines[0]);
