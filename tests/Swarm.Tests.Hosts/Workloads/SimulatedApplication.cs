@@ -24,6 +24,9 @@ internal sealed class SimulatedApplication
     /// <summary>Gets or sets the number of waiting messages, on which <see cref="Scaled"/> scales.</summary>
     public int Load { get; set; } = LoadPerReplica;
 
+    private readonly Dictionary<string, (string ServiceId, ulong Slot)> _slots = [];
+    private readonly List<string> _killedTasks = [];
+
     /// <summary>Gets the tasks that run, each with its machine.</summary>
     public List<(string Machine, string TaskId)> Tasks { get; } = [];
 
@@ -53,8 +56,12 @@ internal sealed class SimulatedApplication
             .ScaleOn(Scaled, () => Load, LoadPerReplica);
     }
 
+    /// <summary>Counts the processes that were killed while they were running a task of this slot.</summary>
+    public int CountKills(string serviceId, ulong slot) => _killedTasks.Count(id => _slots[id] == (serviceId, slot));
+
     public void Crash(string machine)
     {
+        _killedTasks.AddRange(Tasks.Where(t => t.Machine == machine).Select(static t => t.TaskId));
         Tasks.RemoveAll(t => t.Machine == machine);
         Leaders.RemoveAll(l => l.Machine == machine);
     }
@@ -72,6 +79,7 @@ internal sealed class SimulatedApplication
         public Task StartAsync(CancellationToken cancellationToken)
         {
             place.Application.Tasks.Add((place.Machine, task.Task.Id));
+            place.Application._slots[task.Task.Id] = (task.Task.ServiceId, task.Task.Slot);
             return Task.CompletedTask;
         }
 

@@ -21,6 +21,7 @@ internal sealed partial class SimulatedHosts
     private readonly TimeSpan _longLease;
     private int _jobs;
     private int _crashes;
+    private int _crashesDuringTrials;
 
     /// <summary>Gets or sets whether a host that a job has ended always returns late, and without its directory.</summary>
     public bool AreRestartsHard { get; set; }
@@ -56,6 +57,7 @@ internal sealed partial class SimulatedHosts
         string id = $"poison-{++_jobs}";
         string cluster = machine.Node.ClusterId;
         _crashes = 0;
+        _crashesDuringTrials = 0;
         SimulatedHost caller = machine.Host;
         Task enqueue = caller
             .Create("operator")
@@ -78,7 +80,10 @@ internal sealed partial class SimulatedHosts
         }
 
         Settle(withSchedule: false);
-        Require(_crashes == ClaimLimits.MaxDeaths, $"the job has ended {_crashes} processes");
+
+        // If other work was on trial on the crashed host, either could be the culprit. The job gets the benefit of the doubt once.
+        int maxCrashes = ClaimLimits.MaxDeaths + Math.Min(_crashesDuringTrials, 1);
+        Require(_crashes >= ClaimLimits.MaxDeaths && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
         Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
 
         Claim? Find() =>
@@ -215,6 +220,7 @@ internal sealed partial class SimulatedHosts
             {
                 Note($"user code crashes the process of {machine.Name}");
                 _crashes++;
+                _crashesDuringTrials += HasReplicaOnTrial(machine) ? 1 : 0;
                 _rules.ObserveManagers();
                 TurnOff(machine, silently: false);
 
@@ -232,6 +238,11 @@ internal sealed partial class SimulatedHosts
 
         void After(TimeSpan delay, Action action) => _supervisor.Time.CreateTimer(_ => action(), null, delay, Timeout.InfiniteTimeSpan);
     }
+
+    private bool HasReplicaOnTrial(HostMachine machine) =>
+        FindLeader()
+            ?.Node.Manager!.Writer.Committed.All<Api.Objects.ClusterTask>()
+            .Any(task => task.NodeId == machine.Node.NodeId && Manager.SuspectNodes.IsOnTrial(task)) == true;
 
     private void FailWithoutVolume(HostMachine machine, HostFault fault)
     {

@@ -348,6 +348,24 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         }
 
         Store.StoreView state = leader.Node.Manager!.Writer.Committed;
+        foreach (
+            Api.Objects.ClusterTask task in state.All<Api.Objects.ClusterTask>().Where(static t => t.DesiredState == Api.TaskState.Ready)
+        )
+        {
+            // A replica's first quarantine is short enough to wait out.
+            if (
+                ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined, Count: > ReplicaCrashes.MaxCrashes } crashes
+                && Application.CountKills(task.ServiceId, task.Slot) >= crashes.Count
+            )
+            {
+                _ = leader
+                    .Host.Create("operator")
+                    .RunAsync(() =>
+                        leader.Node.Client.Services.EditAsync(task.ServiceId, spec => spec.Task.ForceUpdate = task.Spec.ForceUpdate + 1)
+                    );
+            }
+        }
+
         foreach (Api.Ext.WorkStatus work in ClaimRecords.GetAllWork(state))
         {
             foreach (string key in work.QuarantinedKeys)
