@@ -13,7 +13,8 @@ public interface IJobManager
     /// <returns>The most recent job with this id, or null if there is none.</returns>
     Task<JobInfo?> FindAsync(string id, CancellationToken cancellationToken = default);
 
-    /// <summary>Gets a job's current attempt and up to 20 earlier ones, newest first.</summary>
+    /// <summary>Gets a job's current attempt and up to 500 earlier ones, newest first.</summary>
+    /// <remarks>The list is incomplete if it has fewer entries than its highest <see cref="JobAttemptInfo.Number"/>.</remarks>
     /// <returns>The attempts, or null if the job is unknown.</returns>
     Task<IReadOnlyList<JobAttemptInfo>?> GetAttemptsAsync(string id, CancellationToken cancellationToken = default);
 

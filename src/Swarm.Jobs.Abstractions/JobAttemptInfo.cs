@@ -4,6 +4,10 @@ namespace Swarm.Jobs;
 /// <summary>One attempt in a job's history. Immutable.</summary>
 public sealed class JobAttemptInfo
 {
+    /// <summary>Gets the position among all of the job's attempts, from 1, including interrupted attempts and manual retries.</summary>
+    /// <remarks>A number that is missing from a job's attempts belongs to one that the history no longer returns.</remarks>
+    public int Number { get; init; }
+
     /// <summary>Gets how the attempt turned out.</summary>
     public JobAttemptOutcome Outcome { get; init; }
 

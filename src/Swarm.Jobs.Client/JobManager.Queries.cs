@@ -213,6 +213,7 @@ internal sealed partial class JobManager
     private static JobAttemptInfo ToAttempt(JobRun run, JobDetails details) =>
         new()
         {
+            Number = int.CreateSaturating(run.Number),
             Outcome = run.Outcome switch
             {
                 Outcome.Running => JobAttemptOutcome.Running,

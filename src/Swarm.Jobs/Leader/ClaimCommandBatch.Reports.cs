@@ -260,6 +260,11 @@ internal sealed partial class ClaimCommandBatch
         else if (stored.Job is not null)
         {
             // Either the handler never started, or the attempt was already recorded when its lease expired.
+            if (stored.Job is { LastRun.Outcome: Outcome.Running, Attempts: > 0 })
+            {
+                stored.Job.Attempts--;
+            }
+
             stored.Job.LastRun = null;
         }
         else if (release.ClearsFailures)

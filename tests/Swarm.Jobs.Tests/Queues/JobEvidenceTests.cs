@@ -135,6 +135,19 @@ public sealed class JobEvidenceTests : IDisposable
         Assert.Equal(_world.Mails[0].Host.Name, attempts[^1].Host);
     }
 
+    [Theory]
+    [InlineData(33, 33)]
+    [InlineData(503, 500)]
+    public void Attempts_Many_AreKeptUpToTheLimit_AndNumbered(int started, int returned)
+    {
+        _world.OnMail = _ => _world.Mails.Count < started ? throw new JobDeferredException(TimeSpan.FromSeconds(1)) : Task.CompletedTask;
+        string id = _world.Start(hosts: 1).Enqueue("a", new EnqueueOptions()).Id;
+        _world.RunFor(2 * started);
+
+        Assert.Equal(started, _world.Mails.Count);
+        Assert.Equal(Enumerable.Range(1, started).Reverse().Take(returned), GetAttempts(id).Select(static attempt => attempt.Number));
+    }
+
     private IReadOnlyList<JobAttemptInfo> GetAttempts(string id) =>
         _world.Call(_world.Machines.IndexOf(_world.Leader), c => c.Manager.GetAttemptsAsync(id))!;
 }

@@ -133,8 +133,10 @@ internal sealed partial class ClaimTransaction
         string host = Store.Get<Node>(lease.NodeId)?.Description?.Hostname is { Length: > 0 and <= ClaimLimits.MaxKeyLength } name
             ? name
             : lease.NodeId;
+        claim.Job.Attempts++;
         claim.Job.LastRun = new JobRun
         {
+            Number = claim.Job.Attempts,
             StartedMs = NowMs,
             WaitedMs = Math.Max(0, NowMs - due),
             Host = host,

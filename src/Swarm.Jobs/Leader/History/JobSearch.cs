@@ -20,7 +20,7 @@ namespace Swarm.Jobs;
 internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mailbox, CancellationToken cancellationToken)
 {
     private const int StepsPerTurn = 2_000;
-    private const int MaxRuns = 20;
+    private const int MaxRuns = 500;
     private const int MaxMatches = 20;
     private const int MaxMatchesOfKind = 5;
 
