@@ -24,7 +24,7 @@ public interface IJobManager
     Task<IReadOnlyList<JobInfo>> ListAsync(JobListOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Streams the completed jobs of one kind, newest first. An unknown kind fails with NotFound.</summary>
-    /// <remarks>The results leave <see cref="JobInfo.IsArchived"/> unset. Use <see cref="FindAsync"/> for a job's details.</remarks>
+    /// <remarks>Use <see cref="FindAsync"/> for a job's arguments and result.</remarks>
     /// <exception cref="ArgumentException">The state is not a final one.</exception>
     IAsyncEnumerable<JobInfo> ListHistoryAsync(JobHistoryOptions options, CancellationToken cancellationToken = default);
 

@@ -126,9 +126,9 @@ internal sealed partial class JobManager
                 (invoker, call) => new HistoryClient(invoker).ListJobsAsync(request, call),
                 cancellationToken
             );
-            foreach (Claim job in page.Jobs)
+            for (int i = 0; i < page.Jobs.Count; i++)
             {
-                yield return ToInfo(job);
+                yield return ToInfo(page.Jobs[i], page.IsArchived.ElementAtOrDefault(i));
             }
 
             request = request.WithPageToken(page.NextPageToken);

@@ -59,6 +59,23 @@ public sealed class JobManagerTests : IDisposable
     }
 
     [Fact]
+    public void History_JobIsGoneOrItsKeyWasReused_IsArchived()
+    {
+        Start(isRemote: false);
+        var keyed = new EnqueueOptions { UniqueKey = "a" };
+        foreach (EnqueueOptions options in new[] { new EnqueueOptions(), keyed, keyed })
+        {
+            Call(static jobs => jobs.DeleteAsync("mail:a"));
+            _world.Enqueue("ann", options);
+            _world.RunFor(3);
+        }
+
+        List<JobInfo> history = Call(static jobs => jobs.ListHistoryAsync(new() { Kind = "mail" }).ToListAsync().AsTask());
+
+        Assert.Equal([false, true, true], history.Select(static job => job.IsArchived));
+    }
+
+    [Fact]
     public void Wait_ResultIsTooLargeForTheHistory_FailsInsteadOfReturningNothing()
     {
         _world.OnMail = static run => run.ReturnAsync(new string('x', ClaimLimits.MaxResultBytes));

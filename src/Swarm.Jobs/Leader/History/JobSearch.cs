@@ -79,6 +79,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             }
 
             response.Jobs.Add(ClaimExplanation.RemoveData(job));
+            response.IsArchived.Add(request.List is JobList.Succeeded or JobList.Cancelled && IsArchived(job));
         }
 
         return response;
@@ -188,6 +189,10 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             return false;
         }
     }
+
+    // A newer job may have reused the key.
+    private bool IsArchived(Claim job) =>
+        ClaimRecords.FindClaim(state, ClaimIds.Of(job)) is not { } stored || ClaimExplanation.GetAddedMs(stored) != job.Job.AddedMs;
 
     private async Task<List<JobRun>> FindRunsAsync(string work, HistorySeries series, string partOfKey)
     {
