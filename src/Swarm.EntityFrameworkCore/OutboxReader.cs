@@ -13,6 +13,9 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     // Applies to rejected rows and to job kinds that are full.
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
+    // A missing predecessor may still arrive from another outbox or an open transaction.
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
+
     // If the database fails after the enqueue, these rows must not be sent again, however long it stays down.
     private readonly List<long> _sent = [];
     private readonly Dictionary<string, string> _fullKinds = [];
@@ -20,6 +23,12 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     private long _lastRejectedId;
     private string? _rejection;
     private int _maxErrorLength;
+
+    // Row id watermarks give each rejected row one to two grace periods, without any per-row state.
+    private long? _graceStart;
+    private long _maxRejectedId;
+    private long _maxAgingId;
+    private long _maxOverdueId;
 
     public string? Problem => _fullKinds.Values.FirstOrDefault() ?? _rejection;
 
@@ -46,6 +55,13 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     // Pages through the rejected rows, so that those that keep failing cannot starve the rest.
     private async Task RetryRejectedAsync(IQueryable<JobOutboxRow> table, CancellationToken stop)
     {
+        if (_graceStart is not { } start || time.GetElapsedTime(start) >= GracePeriod)
+        {
+            _maxOverdueId = _maxAgingId;
+            _maxAgingId = _maxRejectedId;
+            _graceStart = time.GetTimestamp();
+        }
+
         long after = _lastRejectedId;
         List<JobOutboxRow> rows = await ReadAsync(table.Where(row => row.Error != null && row.Id > after), stop);
         _lastRejectedId = rows.Count == MaxRows ? rows[^1].Id : 0;
@@ -56,6 +72,21 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     private static Task<List<JobOutboxRow>> ReadAsync(IQueryable<JobOutboxRow> rows, CancellationToken stop) =>
         rows.AsNoTracking().OrderBy(static row => row.Id).Take(MaxRows).ToListAsync(stop);
 
+    // A predecessor can stay in the table for any length of time, for example while its job kind is full.
+    private static async Task<bool> FollowsEarlierRowAsync(IQueryable<JobOutboxRow> table, JobOutboxRow row, CancellationToken stop)
+    {
+        try
+        {
+            return JobId.TryParse(JobPipeline.GetPredecessorId(row.ToJob()), out string? kind, out string? key)
+                && await table.AnyAsync(other => other.Id < row.Id && other.Kind == kind && other.JobKey == key, stop);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
+        {
+            // The row is corrupt, which is reported when it is sent.
+            return false;
+        }
+    }
+
     private async Task SendAllAsync(IQueryable<JobOutboxRow> table, List<JobOutboxRow> rows, CancellationToken stop)
     {
         if (rows.Count == 0)
@@ -64,7 +95,16 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
         }
 
         await pipeline.WaitForStartAsync(stop);
-        List<Task<string?>> calls = rows.ConvertAll(row => SendAsync(row, stop));
+        HashSet<long> overdue = [];
+        foreach (JobOutboxRow rejected in rows.Where(row => row.Error is not null && row.Id <= _maxOverdueId))
+        {
+            if (!await FollowsEarlierRowAsync(table, rejected, stop))
+            {
+                overdue.Add(rejected.Id);
+            }
+        }
+
+        List<Task<string?>> calls = rows.ConvertAll(row => SendAsync(row, overdue.Contains(row.Id), stop));
         foreach (Task call in calls)
         {
             try
@@ -85,6 +125,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
                 continue;
             }
 
+            _maxRejectedId = Math.Max(_maxRejectedId, row.Id);
             _rejection ??= $"row {row.Id} was rejected and will be retried. Delete it if the job is no longer needed: {error}";
             string brief = ForeignText.Cut(ForeignText.Clean(error), _maxErrorLength);
             if (row.Error != brief)
@@ -95,11 +136,11 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     }
 
     // Returns the reason if the cluster does not want this job. It throws if the cluster does not respond.
-    private async Task<string?> SendAsync(JobOutboxRow row, CancellationToken stop)
+    private async Task<string?> SendAsync(JobOutboxRow row, bool isOverdue, CancellationToken stop)
     {
         try
         {
-            await pipeline.RelayAsync(row.ToJob(), stop);
+            await (isOverdue ? pipeline.RelayOrFailAsync(row.ToJob(), stop) : pipeline.RelayAsync(row.ToJob(), stop));
             lock (_sent)
             {
                 _sent.Add(row.Id);

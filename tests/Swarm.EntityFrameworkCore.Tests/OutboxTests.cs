@@ -145,6 +145,33 @@ public abstract class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ContinuationOfAMissingJob_FailsAfterTheGracePeriod_UnlessItsPredecessorIsInTheTable()
+    {
+        await CommitAsync(static async jobs =>
+        {
+            await jobs.EnqueueAsync(new Parcel());
+            await jobs.EnqueueAsync(new Mail("patient"), new() { After = (await jobs.EnqueueAsync(new Parcel())).Id });
+            await jobs.EnqueueAsync(new Mail("orphan"), new() { UniqueKey = "orphan", After = "mail:typo" });
+        });
+        await _host.StartAsync();
+        await UseAsync(static (db, _) => Eventually.TrueAsync(() => db.Set<JobOutboxRow>().Count(row => row.Error != null) == 2));
+        IJobManager manager = _host.Services.GetRequiredService<IJobManager>();
+        var clock = new RelayClock();
+        var reader = new OutboxReader(_host.Services.GetRequiredService<JobPipeline>(), clock);
+
+        for (int minutes = 0; minutes <= 10; minutes += 5)
+        {
+            Assert.Null(await manager.FindAsync("mail:orphan"));
+            clock.Seconds = minutes * 60;
+            await UseAsync((db, _) => reader.RelayAsync(db, CancellationToken.None));
+        }
+
+        Assert.Equal("mail:orphan", Assert.Single(await manager.ListAsync(new() { Kind = "mail", State = JobState.Failed })).Id);
+        await WaitForRowsAsync(2);
+        Assert.Empty(_sent);
+    }
+
+    [Fact]
     public async Task JobThatHasNotLeftTheOutbox_CannotBeOvertaken_ByItsFollowerOrItsBatch()
     {
         await _host.StartAsync();
@@ -241,6 +268,15 @@ public abstract class OutboxTests : IAsyncLifetime
     protected sealed record Mail(string To);
 
     private sealed record Parcel;
+
+    private sealed class RelayClock : TimeProvider
+    {
+        public long Seconds { get; set; }
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => Seconds;
+    }
 
     private sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
     {

@@ -63,6 +63,8 @@ internal sealed partial class ClaimCommandBatch
             _ => sent.UniqueUntil == Uniqueness.Expired,
         };
 
+    private static string ToJobId(string claimId) => claimId.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : claimId;
+
     private ClaimResult AddJob(ClaimCommand command, Claim? stored)
     {
         Enqueue sent = command.Enqueue;
@@ -126,10 +128,33 @@ internal sealed partial class ClaimCommandBatch
                 return new ClaimResult { IsCanceled = true };
             }
 
+            if (IsOrphanToFail(sent))
+            {
+                FailOrphan(added, sent.After);
+                work.Failed += isOneMore ? 1U : 0;
+                return new ClaimResult { IsOrphaned = true };
+            }
+
             work.Waiting += isOneMore ? 1U : 0;
         }
 
         return hasReplaced ? Replaced : Success;
+    }
+
+    private bool IsOrphanToFail(Enqueue sent) =>
+        sent is { FailsIfOrphaned: true, After.Length: > 0 }
+        && ClaimIds.GetKind(sent.After) == WorkKind.Job
+        && JobId.TryParse(ToJobId(sent.After), out _, out _)
+        && claims.Find(sent.After) is null
+        && !claims.HasSucceeded(sent.After);
+
+    private void FailOrphan(Claim job, string after)
+    {
+        claims.Fail(job, $"its predecessor '{ToJobId(after)}' expired or never existed. To run it anyway, delete it and enqueue it again");
+
+        // Keep the link, so that a retry cannot bypass the predecessor.
+        job.Job.After = after;
+        claims.Write(job);
     }
 
     private WorkStatus GetQueue(string id)
@@ -252,10 +277,15 @@ internal sealed partial class ClaimCommandBatch
             !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
             "this job cannot follow another one, because it could wait for itself"
         );
+        if (IsOrphanToFail(sent))
+        {
+            return null;
+        }
+
         Claim? predecessor = claims.Find(sent.After);
         if (predecessor is null ? !claims.HasSucceeded(sent.After) : !ClaimRules.Of(predecessor.Work).IsJob)
         {
-            string id = sent.After.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : sent.After;
+            string id = ToJobId(sent.After);
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
                 $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(id)}': there is no such job, "
@@ -347,7 +377,7 @@ internal sealed partial class ClaimCommandBatch
             return claims.FindBatch(sent.Batch);
         }
 
-        string id = sent.Batch.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : sent.Batch;
+        string id = ToJobId(sent.Batch);
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
             $"the batch '{ForeignText.Clean(id)}' has completed, was canceled, or never existed. "

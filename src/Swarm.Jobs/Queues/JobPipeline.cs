@@ -45,16 +45,20 @@ public sealed class JobPipeline
     /// <exception cref="SwarmException">
     /// InvalidArgument: the job is corrupt or has an unknown version. For other codes, see <see cref="IJobClient.EnqueueAsync"/>.
     /// </exception>
-    public async Task RelayAsync(OutboxJob job, CancellationToken cancellationToken = default)
+    public Task RelayAsync(OutboxJob job, CancellationToken cancellationToken = default) =>
+        RelayCoreAsync(job, failsIfOrphaned: false, cancellationToken);
+
+    /// <summary>Works like <see cref="RelayAsync"/>, but stores a continuation of a missing job as failed instead of throwing.</summary>
+    /// <remarks>Call it once you no longer expect the predecessor to arrive.</remarks>
+    public Task RelayOrFailAsync(OutboxJob job, CancellationToken cancellationToken = default) =>
+        RelayCoreAsync(job, failsIfOrphaned: true, cancellationToken);
+
+    /// <summary>Gets the id of the job that an outbox job follows, or null if it is not a continuation.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the job is corrupt or has an unknown version.</exception>
+    public static string? GetPredecessorId(OutboxJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
-        ClaimCommand command = OutboxFormat.Read(job);
-        command.Enqueue.IsRelayed = true;
-        ClaimResult result = await _sink.SendAsync(command, cancellationToken);
-        if (result.IsCanceled && _scope.GetService<ILogger<JobPipeline>>() is { } logger)
-        {
-            ClaimLog.OutboxJobCanceled(logger, JobId.Create(job.Kind, job.Key));
-        }
+        return OutboxFormat.Read(job).Enqueue.After.Split('/', 3) is [_, var kind, var key] ? JobId.Create(kind, key) : null;
     }
 
     /// <summary>Creates a client that runs the enqueue middleware, and then sends each job to <paramref name="sink"/>.</summary>
@@ -89,6 +93,20 @@ public sealed class JobPipeline
     /// <summary>Creates a job for a schedule that was registered with <c>AddSchedule</c>.</summary>
     /// <returns>The job, or null if no schedule has this name.</returns>
     public Claim? CreateScheduledJob(string name) => Catalog.CreateScheduledJob(name);
+
+    private async Task RelayCoreAsync(OutboxJob job, bool failsIfOrphaned, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        ClaimCommand command = OutboxFormat.Read(job);
+        command.Enqueue.IsRelayed = true;
+        command.Enqueue.FailsIfOrphaned = failsIfOrphaned;
+        ClaimResult result = await _sink.SendAsync(command, cancellationToken);
+        if ((result.IsCanceled || result.IsOrphaned) && _scope.GetService<ILogger<JobPipeline>>() is { } logger)
+        {
+            string reason = result.IsCanceled ? "its predecessor was canceled" : "it failed because its predecessor is missing";
+            ClaimLog.OutboxJobWillNotRun(logger, JobId.Create(job.Kind, job.Key), reason);
+        }
+    }
 
     private JobWork GetQueue(Claim job)
     {

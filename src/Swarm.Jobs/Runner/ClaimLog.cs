@@ -137,8 +137,8 @@ internal static partial class ClaimLog
     )]
     public static partial void GraceShortened(ILogger logger, string kind, string time);
 
-    [LoggerMessage(EventId = 259, Level = LogLevel.Warning, Message = "the outbox job '{Job}' will not run: its predecessor was canceled")]
-    public static partial void OutboxJobCanceled(ILogger logger, string job);
+    [LoggerMessage(EventId = 259, Level = LogLevel.Warning, Message = "the outbox job '{Job}' will not run: {Reason}")]
+    public static partial void OutboxJobWillNotRun(ILogger logger, string job, string reason);
 
     [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
     public static partial void StopNotSaved(ILogger logger, string reason);

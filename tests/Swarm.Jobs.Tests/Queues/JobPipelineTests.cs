@@ -116,5 +116,23 @@ public sealed class JobPipelineTests : IDisposable
         Assert.Equal(JobState.Canceled, _world.Call(0, static c => c.Manager.FindAsync("mail:c"))!.State);
     }
 
+    [Fact]
+    public void RelayOrFail_PredecessorIsMissing_FailsTheJob_AndARetryStillNeedsThePredecessor()
+    {
+        OutboxJob orphan = Valid with { Key = "b", Options = """{"after":"mail:first"}""" };
+        _world.Start(hosts: 1).Call(0, c => GetPipeline(c).RelayOrFailAsync(orphan));
+
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Mails.RetryAsync("b")).Code);
+        _world.RunFor(5);
+        Assert.Empty(_world.Mails);
+        Assert.Equal(JobState.Failed, _world.Find("b").State);
+        Assert.Contains("'mail:first'", _world.Find("b").Error!.Message, StringComparison.Ordinal);
+
+        _world.Enqueue("first");
+        _world.Call(0, static c => c.Mails.RetryAsync("b"));
+        _world.RunFor(5);
+        Assert.Equal(["first", "b"], _world.Mails.Select(static run => run.Attempt.UniqueKey));
+    }
+
     private static JobPipeline GetPipeline(Caller caller) => caller.Services.GetRequiredService<JobPipeline>();
 }
