@@ -127,6 +127,25 @@ public sealed class JobManagerTests : IDisposable
         Assert.Equal("Changed Unchanged Changed NotFound", _world.Await(outcomes));
     }
 
+    [Theory]
+    [InlineData(false, "ResumeKindAsync")]
+    [InlineData(true, "ResumeQueueAsync")]
+    public void Pause_SurvivesARestartWithWaitingJobs_IsLoggedOnce(bool isQueue, string advice)
+    {
+        _world.Start(hosts: 1).Call(0, c => isQueue ? c.Manager.PauseQueueAsync("default") : c.Manager.PauseKindAsync("mail"));
+        _world.Enqueue("a");
+        _world.Stop(_world.Machines[0]);
+        Assert.Equal(0, _world.Logged("is still paused"));
+
+        _world.Start(_world.Machines[0]);
+        _world.RunFor(20);
+        Assert.Equal(1, _world.Logged(advice));
+
+        _world.Enqueue("b");
+        _world.RunFor(20);
+        Assert.Equal(1, _world.Logged("is still paused"));
+    }
+
     private void Start(bool isRemote)
     {
         _isRemote = isRemote;

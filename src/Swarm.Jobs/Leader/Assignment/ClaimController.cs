@@ -36,6 +36,9 @@ internal sealed partial class ClaimController : IController
     private readonly ReplicaIndex _replicas;
     private readonly ManagerStatusList _managers;
 
+    // The job kinds that were already paused when this leader took over, until they are reported or resumed.
+    private readonly HashSet<string> _inheritedPauses = new(StringComparer.Ordinal);
+
     public ClaimController(ManagerStatusList managers)
     {
         _index = new ClaimIndex(_spreading);
@@ -52,6 +55,8 @@ internal sealed partial class ClaimController : IController
     {
         _index.Initialize(context.Head);
         _replicas.Initialize(context.Head);
+        IEnumerable<WorkStatus> paused = ClaimRecords.GetAllWork(context.Head).Where(static work => work.IsKindOrQueuePaused());
+        _inheritedPauses.UnionWith(paused.Select(static work => work.Work));
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -338,6 +343,7 @@ internal sealed partial class ClaimController : IController
             return false;
         }
 
+        ReportInheritedPause(context, work, status);
         bool needsHost = work.Rules.IsJob && !status.IsKindOrQueuePaused() && (work.Count(State.Waiting) > 0 || hasSchedules);
         work.UnhandledSince = needsHost && !hasHost ? work.UnhandledSince ?? context.Now : null;
 
@@ -360,6 +366,28 @@ internal sealed partial class ClaimController : IController
         );
         bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
         return TryWriteStatus(context, work, next) && !hasMoreSchedules;
+    }
+
+    // A pause survives restarts, so it is easily forgotten. It is deliberate, though, and must not degrade the health check.
+    private void ReportInheritedPause(IControllerContext context, WorkIndex work, WorkStatus status)
+    {
+        if (!status.IsKindOrQueuePaused())
+        {
+            _inheritedPauses.Remove(work.Id);
+        }
+        else if (work.Rules.IsJob && work.Count(State.Waiting) > 0 && _inheritedPauses.Remove(work.Id))
+        {
+            string prefix = $"{ClaimIds.Describe(work.Id)} has waiting jobs, but";
+            if (status.IsQueuePaused)
+            {
+                context.Log($"{prefix} its queue '{status.Queue}' is still paused. Resume it in the dashboard or with ResumeQueueAsync");
+            }
+
+            if (status.IsPaused)
+            {
+                context.Log($"{prefix} is still paused. Resume it in the dashboard or with ResumeKindAsync");
+            }
+        }
     }
 
     private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
