@@ -19,6 +19,9 @@ public sealed class JobScheduleInfo
     /// <summary>Gets the time zone and other options.</summary>
     public JobScheduleOptions Options { get; init; } = new();
 
+    /// <summary>Gets when the schedule was first set or declared. Updates and restarts do not change it.</summary>
+    public DateTimeOffset CreatedAt { get; init; }
+
     /// <summary>Gets whether it was declared with <c>AddSchedule</c> rather than set at run time.</summary>
     public bool IsDeclared { get; init; }
 

@@ -106,6 +106,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
             Queue = schedule.Queue,
             Cron = schedule.Rule.Expression,
             Options = schedule.Rule.MaxMissed == 0 ? options : options with { MaxMisfires = (int)schedule.Rule.MaxMissed },
+            CreatedAt = DateTimeOffset.FromUnixTimeMilliseconds(schedule.CreatedMs),
             IsDeclared = schedule.IsDeclared,
             IsPaused = schedule.IsPaused,
             NextTime = status.Rule.Length == 0 ? null : status.Next?.ToDateTimeOffset(),

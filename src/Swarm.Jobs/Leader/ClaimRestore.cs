@@ -87,6 +87,7 @@ internal static class ClaimRestore
                 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Work, stored.Job, stored.ChangedMs)
                 : stored.Clone();
         merged.IsDeclared = stored.IsDeclared;
+        merged.CreatedMs = Math.Min(stored.CreatedMs, restored.CreatedMs);
         merged.IsPaused = stored.IsPaused || restored.IsPaused;
         bool isSame =
             stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Work == restored.Work && stored.Job.Equals(restored.Job));

@@ -36,6 +36,20 @@ public sealed class ScheduleTests : IDisposable
         Assert.Empty(_world.Claims("job/mail"));
     }
 
+    [Fact]
+    public void CreatedAt_SurvivesAnUpdateAndARestart()
+    {
+        _world.Start(hosts: 1);
+        Set("a", "@every 30s");
+        DateTimeOffset created = Find("a")!.CreatedAt;
+        Assert.InRange(created, _world.Loop.Now.AddSeconds(-1), _world.Loop.Now.AddSeconds(1));
+
+        Restart(TimeSpan.FromSeconds(5));
+        Set("a", "@every 40s");
+
+        Assert.Equal(created, Find("a")!.CreatedAt);
+    }
+
     // bullmq#3095, #3085
     [Fact]
     public void SetAgain_WritesNothing_AndNewArgumentsDoNotMoveAnInterval()

@@ -130,6 +130,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, string work, JobSpec job, long nowMs)
     {
         JobSchedule changed = stored?.Clone() ?? new JobSchedule { Id = id, Status = new() };
+        changed.CreatedMs = stored?.CreatedMs ?? nowMs;
         if (stored?.Rule.Expression != rule.Expression || stored.Rule.TimeZone != rule.TimeZone || stored.Rule.Dialect != rule.Dialect)
         {
             changed.ChangedMs = nowMs;
