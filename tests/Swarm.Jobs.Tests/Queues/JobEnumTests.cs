@@ -68,6 +68,17 @@ public sealed partial class JobEnumTests
     }
 
     [Fact]
+    public void ObjectMember_IsRejected_UnlessTheContractStoresEnumsByName()
+    {
+        JobJson.RequireSafeArguments(JobJson.Create<Boxed>());
+        JobJson.RequireSafeArguments(NamedEnumJson.Default.Boxed);
+        Assert.Equal("""{"Value":"Refund"}""", JsonSerializer.Serialize(new Boxed(Operation.Refund), NamedEnumJson.Default.Boxed));
+
+        var error = Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(NumericEnumJson.Default.Boxed));
+        Assert.Contains("of type object", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void UnknownName_AppearsInTheError()
     {
         var error = Assert.Throws<JsonException>(() => JsonSerializer.Deserialize("\"Void\"", JobJson.Create<Operation>()));
@@ -95,15 +106,19 @@ public sealed partial class JobEnumTests
         }
     }
 
+    internal sealed record Boxed(object Value);
+
     internal sealed record Payment(Payment? Previous, List<Operation?> Steps);
 
     internal sealed record OptedOut([property: JsonConverter(typeof(JsonNumberEnumConverter<Operation>))] Operation Operation, Code Code);
 
     [JsonSerializable(typeof(Payment))]
     [JsonSerializable(typeof(OptedOut))]
+    [JsonSerializable(typeof(Boxed))]
     internal sealed partial class NumericEnumJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(UseStringEnumConverter = true)]
     [JsonSerializable(typeof(Payment))]
+    [JsonSerializable(typeof(Boxed))]
     internal sealed partial class NamedEnumJson : JsonSerializerContext;
 }

@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -59,9 +60,16 @@ internal static class JobJson
     public static string? FindProblem(JsonTypeInfo json)
     {
         ArgumentNullException.ThrowIfNull(json);
-        if (json.Options == _options || Find(json, IsNumericEnum, []) is not { } type)
+        if (json.Options == _options || Find(json, static part => IsNumericEnum(part) || BoxesNumericEnums(part), []) is not { } type)
         {
             return null;
+        }
+
+        if (type == typeof(object))
+        {
+            return $"The JSON contract for {json.Type.Name} has a value of type object, which would store an enum as a number. "
+                + "Use a specific type, add [JsonSourceGenerationOptions(UseStringEnumConverter = true)] to your JsonSerializerContext, "
+                + "or add a JobEnumConverter to reflection-based options.";
         }
 
         return $"The JSON contract for {json.Type.Name} stores the enum {type.Name} as a number, so adding a member could change the "
@@ -75,6 +83,12 @@ internal static class JobJson
 
     private static bool IsNumericEnum(JsonTypeInfo json) =>
         json.Type.IsEnum && !json.Type.IsDefined(typeof(JsonConverterAttribute), inherit: false) && WritesNumber(json);
+
+    // An object can hold any enum, so the contract needs a rule for all of them. DayOfWeek stands in for an arbitrary one.
+    private static bool BoxesNumericEnums(JsonTypeInfo json) =>
+        json.Type == typeof(object)
+        && !json.Options.Converters.Any(static converter => converter.CanConvert(typeof(DayOfWeek)))
+        && json.OriginatingResolver?.GetType().GetCustomAttribute<JsonSourceGenerationOptionsAttribute>()?.UseStringEnumConverter != true;
 
     private static Type? Find(JsonTypeInfo json, Func<JsonTypeInfo, bool> matches, HashSet<Type> seen)
     {
