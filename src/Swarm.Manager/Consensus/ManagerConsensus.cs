@@ -245,6 +245,15 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _storage.RotateSoon();
     }
 
+    /// <summary>Deletes any old data keys that only the previous state backup needed. Thread-safe.</summary>
+    internal void OnBackupChanged()
+    {
+        if (Keys.IsRotating)
+        {
+            _mailbox.Post(RetireKeys);
+        }
+    }
+
     /// <summary>
     /// Applies the Raft settings of the cluster spec. Values above the maximum are reduced to the maximum. A snapshot interval of 0 selects
     /// the setting of this manager.
@@ -393,9 +402,11 @@ public sealed class ManagerConsensus : IAsyncDisposable
     {
         try
         {
-            if (!_disposed)
+            // The log's keys are unknown until it has completed a rotation.
+            if (!_disposed && _storage.KeysInUse is { Count: > 0 } logKeys)
             {
-                Keys.Retire(_storage.KeysInUse);
+                uint backupKey = _disk.Backup?.ReadKeyId(Keys.Cipher) ?? 0;
+                Keys.Retire([.. logKeys, backupKey]);
             }
         }
         catch (LogIOException reason)

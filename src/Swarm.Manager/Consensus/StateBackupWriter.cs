@@ -35,7 +35,7 @@ internal sealed class StateBackupWriter(
 
     public void Start() => _running = mailbox.RunAsync(FollowAsync);
 
-    /// <summary>Rewrites the backup right away, because the key that encrypts it is about to be deleted. Thread-safe.</summary>
+    /// <summary>Rewrites the backup right away, so that its old key can be deleted. Thread-safe.</summary>
     public void OnKeyChanged() => mailbox.Post(Save);
 
     public async ValueTask DisposeAsync()
@@ -111,6 +111,8 @@ internal sealed class StateBackupWriter(
                 );
                 _savedIndex = state.Index;
             }
+
+            consensus.OnBackupChanged();
         }
         catch (Exception e)
         {

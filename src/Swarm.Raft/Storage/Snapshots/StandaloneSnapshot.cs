@@ -40,6 +40,23 @@ public sealed class StandaloneSnapshot(IBlockFileSystem files, string path)
         return new SnapshotReadStream(files.Open(path, writable: false), cipher);
     }
 
+    /// <summary>Gets the id of the oldest key that the file needs, or 0 if the file is missing or already unreadable.</summary>
+    /// <remarks>Safe to call while another thread replaces the file.</remarks>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public uint ReadKeyId(ILogCipher cipher)
+    {
+        ArgumentNullException.ThrowIfNull(cipher);
+        try
+        {
+            using SnapshotReadStream? content = Exists ? Open(cipher) : null;
+            return content?.KeyId ?? 0;
+        }
+        catch (IOException e) when (e is LogCorruptedException or LogKeyException)
+        {
+            return 0;
+        }
+    }
+
     /// <summary>Deletes the file, along with anything that an interrupted write left behind.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Delete()

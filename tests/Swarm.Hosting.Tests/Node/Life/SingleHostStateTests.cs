@@ -103,6 +103,34 @@ public sealed class SingleHostStateTests : IDisposable
     }
 
     [Fact]
+    public void Backup_RewriteFailsAfterAKeyChange_KeepsTheOldKeyUntilTheRetry()
+    {
+        StartWithOneJobInTheBackup();
+        string id = _world.State.All<Cluster>().Single().Id;
+        var locked = new EncryptionConfig { AutoLockManagers = true };
+        ManagerConsensus consensus = _host.Node.Life.Consensus!;
+        Disk.Fault = static (_, path, _) => path.StartsWith(BackupPath + ".", StringComparison.Ordinal) ? NoSpace : 0;
+
+        _world.Call(0, c => c.Node.Client.Clusters.UpdateAsync(id, spec => spec.EncryptionConfig = locked));
+        _world.RunFor(5);
+
+        Assert.NotEqual(locked, ReadBackup().Spec.EncryptionConfig);
+        Assert.True(consensus.Keys.IsRotating);
+
+        Disk.Fault = null;
+        _world.RunFor(61);
+
+        Assert.Equal(locked, ReadBackup().Spec.EncryptionConfig);
+        Assert.False(consensus.Keys.IsRotating);
+
+        Cluster ReadBackup()
+        {
+            using SnapshotReadStream content = consensus.Disk.Backup!.Open(consensus.Keys.Cipher);
+            return new SnapshotReader(content).ReadObjects().OfType<Cluster>().Single();
+        }
+    }
+
+    [Fact]
     public void LogWasCopiedFirst_RecoversItsIntactPart_AndKeepsTheFiles()
     {
         StartWithOneJobInTheBackup();
