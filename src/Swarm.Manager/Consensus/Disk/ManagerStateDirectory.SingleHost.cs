@@ -97,7 +97,9 @@ public sealed partial class ManagerStateDirectory
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{problem}. The host can recover from {point.Describe()}. Any later changes would be lost: jobs enqueued since then "
-                    + "would disappear, and jobs completed since then would run again. To accept this, set "
+                    + "would disappear, and jobs completed since then would run again. If the clock has been set back, fencing tokens "
+                    + "could decrease: correct it first, or set LeaseOptions.MinFencingToken above the highest token in your database. "
+                    + "To accept the loss, set "
                     + $"SwarmNodeOptions.Recovery.ForceNewClusterFrom to '{name}'. The current files will be kept in {OldLog.ParentName}"
             );
         }

@@ -169,6 +169,18 @@ public sealed class SingleHostStateTests : IDisposable
     }
 
     [Fact]
+    public void Recovery_BeforeConsent_SaysHowToProtectFencingTokens()
+    {
+        StartWithOneJobInTheBackup();
+        KillAndDelete("");
+
+        string message = Assert.ThrowsAny<SwarmException>(() => Recover(null)).Message;
+        _world.Kill(_host);
+
+        Assert.Contains($"{nameof(LeaseOptions)}.{nameof(LeaseOptions.MinFencingToken)}", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void SettingIsLeftOn_NeitherARestartNorTheSameDamageDiscardsAnything()
     {
         StartWithOneJobInTheBackup();
