@@ -167,6 +167,13 @@ public sealed class JobsFeature : ManagerFeature
     public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.RaiseNumbers(tx, backup);
 
     /// <inheritdoc/>
+    public override FeatureWarmup? CreateWarmup(FeatureCaller caller)
+    {
+        ArgumentNullException.ThrowIfNull(caller);
+        return new JobWarmup(caller).Create();
+    }
+
+    /// <inheritdoc/>
     public override void Configure(FeatureContext context)
     {
         ILogger logger = context.Loggers.CreateLogger<ClaimService>();

@@ -10,7 +10,7 @@ public sealed class FeatureCaller
 {
     private readonly ICallerIdentity _identity;
 
-    private FeatureCaller(ICallerIdentity identity) => _identity = identity;
+    internal FeatureCaller(ICallerIdentity identity) => _identity = identity;
 
     /// <summary>Gets the node id, or the client id if the caller is not a node.</summary>
     public string NodeId => _identity.NodeId;

@@ -56,6 +56,14 @@ public abstract class ManagerFeature
     /// <summary>Adds services and background work. Called each time the node starts as a manager; an exception fails that start.</summary>
     public virtual void Configure(FeatureContext context) { }
 
+    /// <summary>Creates a dry run that compiles this feature's code on a second core while a single host starts. Default: null.</summary>
+    /// <param name="caller">A placeholder identity for the scratch store's only node.</param>
+    /// <remarks>
+    /// Called at most once per process, and only on hosts with a host feature. The dry run must have no effects outside the scratch store.
+    /// An exception is logged as a warning.
+    /// </remarks>
+    public virtual FeatureWarmup? CreateWarmup(FeatureCaller caller) => null;
+
     /// <summary>Checks whether this node can become a manager of an existing cluster.</summary>
     /// <param name="cluster">Calls one of the cluster's managers.</param>
     /// <param name="options">The deadline and cancellation token for those calls.</param>

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Swarm.Store.Internal;
 
@@ -16,12 +17,14 @@ public static partial class ManagerWarmup
 {
     private const string Name = "warmup";
 
-    /// <summary>Runs the writes, without calling the application's extensions or touching its state. Thread-safe.</summary>
+    /// <summary>Runs the writes, without touching the application's state. Thread-safe.</summary>
     /// <param name="isFirstStart">Whether to create a throwaway cluster, including its certificates.</param>
     /// <param name="hasServices">Whether to create and schedule a service as well.</param>
+    /// <param name="features">The features whose own warmups run afterward.</param>
     /// <param name="logger">Receives a warning if a write fails.</param>
-    public static void Run(bool isFirstStart, bool hasServices, ILogger logger)
+    public static void Run(bool isFirstStart, bool hasServices, IEnumerable<ManagerFeature> features, ILogger logger)
     {
+        ArgumentNullException.ThrowIfNull(features);
         ArgumentNullException.ThrowIfNull(logger);
         try
         {
@@ -29,6 +32,10 @@ public static partial class ManagerWarmup
                 ? ClusterBootstrap.Create(OperatingSystemCertificateIssuer.Instance, SystemIdGenerator.Instance, TimeProvider.System)
                 : null;
             Write(bootstrap, hasServices);
+            foreach (ManagerFeature feature in features)
+            {
+                WriteFeature(feature);
+            }
         }
         catch (Exception e)
         {
@@ -65,6 +72,11 @@ public static partial class ManagerWarmup
         return StoreDryRun.Run(OrchestrationControllers.Default(new OrchestrationOptions { StartsOnDemand = true }), commands);
     }
 
+    internal static StoreView WriteFeature(ManagerFeature feature) =>
+        feature.CreateWarmup(new FeatureCaller(new ScratchIdentity())) is { } warmup
+            ? StoreDryRun.Run([.. warmup.Controllers], [static tx => tx.Create(new Node { Id = Name }), .. warmup.Commands])
+            : StoreView.Empty;
+
     internal static void CreateService(IStoreTransaction tx) =>
         tx.Create(
             new Service
@@ -88,4 +100,21 @@ public static partial class ManagerWarmup
 
     [LoggerMessage(EventId = 735, Level = LogLevel.Warning, Message = "Startup warmup failed, so the node may start more slowly")]
     private static partial void WarmupFailed(ILogger logger, Exception error);
+
+    private sealed class ScratchIdentity : ICallerIdentity
+    {
+        public CallerRole Role => CallerRole.Worker;
+
+        public string NodeId => Name;
+
+        public string Organization => "";
+
+        public string RemoteAddress => "";
+
+        public bool IsLocal => false;
+
+        public string ForwardedBy => "";
+
+        public string CertificateDigest => "";
+    }
 }

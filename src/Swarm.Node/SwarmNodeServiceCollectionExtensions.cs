@@ -157,14 +157,17 @@ public static class SwarmNodeServiceCollectionExtensions
         }
 
         bool hasServices = registered?.IsService(typeof(ServiceDeclaration)) == true;
-        StartupWarmup.Begin(options, hasServices, services.GetRequiredService<ILogger<SwarmNode>>());
+        bool hasFeatures = registered?.IsService(typeof(HostFeatureContext)) == true;
+
+        // A node that only runs tasks does not call its manager features during startup.
+        IEnumerable<ManagerFeature> features = hasFeatures ? services.GetServices<ManagerFeature>() : [];
+        StartupWarmup.Begin(options, hasServices, features, services.GetRequiredService<ILogger<SwarmNode>>());
 
         SwarmManagerOptions manager = CreateManagerOptions(services);
         INodeIdentityStore identity = services.GetRequiredService<INodeIdentityStore>();
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];
         IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
         INodeTransport transport = services.GetRequiredService<INodeTransport>();
-        bool hasFeatures = registered?.IsService(typeof(HostFeatureContext)) == true;
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
+using Swarm.Manager;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
@@ -13,7 +14,7 @@ internal static class StartupWarmup
     private static int _hasBegun;
 
     /// <summary>Begins the warmup, at most once per process. Nothing waits for it. Thread-safe.</summary>
-    public static void Begin(SwarmNodeOptions options, bool hasServices, ILogger logger)
+    public static void Begin(SwarmNodeOptions options, bool hasServices, IEnumerable<ManagerFeature> features, ILogger logger)
     {
         // A node that joins others may never lead, and would compile this code for nothing.
         bool isAlone = options.Peers.Count == 0 && string.IsNullOrEmpty(options.Cluster.JoinToken);
@@ -22,7 +23,7 @@ internal static class StartupWarmup
         {
             // A wrong guess only costs time.
             bool isFirstStart = !Directory.Exists(Path.Join(options.StateDirectory, "raft"));
-            ThreadPool.UnsafeQueueUserWorkItem(_ => ManagerWarmup.Run(isFirstStart, hasServices, logger), null);
+            ThreadPool.UnsafeQueueUserWorkItem(_ => ManagerWarmup.Run(isFirstStart, hasServices, features, logger), null);
         }
     }
 }
