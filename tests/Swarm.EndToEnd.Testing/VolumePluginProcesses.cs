@@ -28,7 +28,7 @@ public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable
             _processes.Add(plugin);
             await Eventually.TrueAsync(
                 $"the plugin of {node} listens",
-                () => Task.FromResult(File.Exists(SocketOf(node))),
+                () => Task.FromResult(UnixSockets.IsListening(SocketOf(node))),
                 () => Task.FromResult(plugin.Output)
             );
         }
