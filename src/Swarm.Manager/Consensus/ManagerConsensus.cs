@@ -324,6 +324,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
             // The log since the last snapshot is in memory, too.
             node.SnapshotBytes = Math.Min(node.SnapshotBytes, space.Bytes / 2);
             node.KeepBytes = Math.Min(node.KeepBytes, space.Bytes / 8);
+            node.MaxLogBytes = Math.Min(node.MaxLogBytes, (space.Bytes / 2) + (space.Bytes / 8));
 
             // The entries for a silent follower stay in memory, also after a snapshot.
             node.Core.MaxInflightBytes = Math.Min(node.Core.MaxInflightBytes, space.Bytes / 8);

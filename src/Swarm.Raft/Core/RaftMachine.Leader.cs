@@ -121,6 +121,33 @@ internal sealed partial class RaftMachine
         member.ProbeSent = true;
     }
 
+    /// <summary>
+    /// Gets the first entry that a live follower still needs, or the entry after <paramref name="last"/>. Followers that need more than
+    /// <paramref name="maxBytes"/> are ignored, so a stalled transfer cannot pin the log.
+    /// </summary>
+    internal ulong KeepForFollowers(ulong last, long maxBytes)
+    {
+        ulong keepFrom = last + 1;
+        if (Role != RaftRole.Leader)
+        {
+            return keepFrom;
+        }
+
+        ulong oldest = Log.KeepFrom(last, long.MaxValue, maxBytes);
+        foreach (Progress member in Tracker.Members)
+        {
+            // A saturated link delays responses, so allow a few election timeouts. The transport reports a failed snapshot transfer.
+            bool isLive = member.State == ProgressState.Snapshot || member.SilentTicks <= 3 * _options.ElectionTicks;
+            ulong needed = member.State == ProgressState.Replicate ? member.Match + 1 : member.Next;
+            if (member.Id != Id && isLive && needed >= oldest)
+            {
+                keepFrom = Math.Min(keepFrom, needed);
+            }
+        }
+
+        return keepFrom;
+    }
+
     private void StepLeader(in RaftMessage m)
     {
         if (m.Type == MessageType.MsgProp)

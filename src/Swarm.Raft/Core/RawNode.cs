@@ -351,6 +351,9 @@ public sealed class RawNode
     /// <summary>Gets the first entry to keep, for members that are slightly behind.</summary>
     internal ulong KeepFrom(ulong last, long maxEntries, long maxBytes) => _machine.Log.KeepFrom(last, maxEntries, maxBytes);
 
+    /// <inheritdoc cref="RaftMachine.KeepForFollowers"/>
+    internal ulong KeepForFollowers(ulong last, long maxBytes) => _machine.KeepForFollowers(last, maxBytes);
+
     private MemberStatus[] MemberStatuses()
     {
         var statuses = new MemberStatus[_machine.Tracker.Members.Length];

@@ -164,7 +164,9 @@ internal sealed class ApplyQueue(
                 )
         )
         {
-            machine.Restore(snapshot, content);
+            using var input = new SnapshotInput(content);
+            machine.Restore(snapshot, input);
+            node.Snapshots.SetLastSize(input.Extent);
         }
 
         AppliedTerm = snapshot.Term;

@@ -32,8 +32,8 @@ public sealed class RaftNodeOptions
     public long SnapshotEntries { get; set; } = 10_000;
 
     /// <summary>
-    /// Gets or sets the number of bytes of entries after which a snapshot is due, if this limit is reached first: 64 MiB by default, at
-    /// least 1.
+    /// Gets or sets how many bytes of entries trigger a snapshot: 64 MiB by default, at least 1. After a snapshot of 1 MiB or more, the log
+    /// also has to grow by the size of that snapshot.
     /// </summary>
     public long SnapshotBytes { get; set; } = 64L * 1024 * 1024;
 
@@ -44,6 +44,16 @@ public sealed class RaftNodeOptions
 
     /// <summary>Gets or sets the maximum size of the entries that are kept before a snapshot, in bytes: 32 MiB by default.</summary>
     public long KeepBytes { get; set; } = 32L * 1024 * 1024;
+
+    /// <summary>
+    /// Gets or sets how far the log may grow along with a large state, in bytes: at least 1, unlimited by default. Without a limit, the log
+    /// can reach three times the size of the last snapshot, both in memory and on disk.
+    /// </summary>
+    /// <remarks>
+    /// A lower value means more frequent snapshots, and may keep a slow follower from catching up under load. This is not a quota: it never
+    /// rejects writes, and does not reduce <see cref="SnapshotBytes"/> or <see cref="KeepBytes"/>.
+    /// </remarks>
+    public long MaxLogBytes { get; set; } = long.MaxValue;
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
@@ -62,6 +72,7 @@ public sealed class RaftNodeOptions
         Check(MaxReceived >= 1, nameof(MaxReceived), "must be at least 1");
         Check(SnapshotEntries >= 1, nameof(SnapshotEntries), "must be at least 1");
         Check(SnapshotBytes >= 1, nameof(SnapshotBytes), "must be at least 1");
+        Check(MaxLogBytes >= 1, nameof(MaxLogBytes), "must be at least 1");
         Check(KeepEntries >= 0, nameof(KeepEntries), "must not be negative");
         Check(KeepBytes >= 0, nameof(KeepBytes), "must not be negative");
     }

@@ -2,27 +2,33 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Base class for a simple state machine: commands and results are bytes. After the same commands, all members must have the same state. So
-/// the state must depend only on the commands, and not on the time, on random numbers or on files. Calls never overlap.
+/// Base class for a state machine whose commands and results are bytes; see <see cref="RaftStateMachine{TCommand, TResult}"/> for typed
+/// ones. The state must depend only on the commands, never on the clock, random numbers or files. Calls never overlap.
 /// </summary>
-/// <remarks>
-/// For a snapshot, this class copies the complete state into memory, up to 2 GiB. No command is applied during this time. Implement
-/// <see cref="IRaftStateMachine"/> if your state is large.
-/// </remarks>
 public abstract class RaftStateMachine : IRaftStateMachine
 {
-    /// <summary>Changes the state. If this method throws, the member stops, because its state no longer matches the log.</summary>
-    /// <param name="command">The data that a member proposed. Never empty.</param>
-    /// <returns>The result for the caller who proposed the command. It can be empty.</returns>
+    /// <summary>Applies a command. If this method throws, the member stops, because its state may no longer match the log.</summary>
+    /// <param name="command">The proposed data. Never empty.</param>
+    /// <returns>The result for the caller that proposed the command. It can be empty.</returns>
     protected abstract byte[] Apply(ReadOnlySpan<byte> command);
 
-    /// <summary>Writes the complete state.</summary>
-    /// <param name="output">A stream in memory.</param>
+    /// <summary>
+    /// Writes the entire state to a memory buffer while commands wait. Override <see cref="CaptureSnapshot"/> to avoid the copy and the
+    /// pause.
+    /// </summary>
+    /// <param name="output">A seekable stream with no size limit. You may dispose it. Flush your writers before returning.</param>
     protected abstract void WriteSnapshot(Stream output);
 
-    /// <summary>Replaces the complete state. Called at the start, and when this member was far behind.</summary>
-    /// <param name="input">The data that <see cref="WriteSnapshot"/> wrote.</param>
+    /// <summary>Replaces the entire state. Called at startup, and when this member has fallen far behind.</summary>
+    /// <param name="input">The snapshot. Reads fill the buffer unless they reach the end. You may dispose the stream.</param>
     protected abstract void ReadSnapshot(Stream input);
+
+    /// <summary>Captures an immutable view of the state, which is then streamed to disk while commands continue.</summary>
+    /// <returns>
+    /// A callback that writes the view to a forward-only stream, or null (the default) to use <see cref="WriteSnapshot"/>. It runs at most
+    /// once, on another thread, so it must not read anything that later commands modify.
+    /// </returns>
+    protected virtual Action<Stream>? CaptureSnapshot() => null;
 
     /// <inheritdoc/>
     object? IRaftStateMachine.Apply(in LogEntry entry) =>
@@ -38,18 +44,23 @@ public abstract class RaftStateMachine : IRaftStateMachine
     void IRaftStateMachine.Snapshot(Action<IRaftSnapshotSource> captured)
     {
         ArgumentNullException.ThrowIfNull(captured);
-        var copy = new MemoryStream();
-        WriteSnapshot(copy);
-        captured(new Copy(copy));
+        captured(new Source(CaptureSnapshot() ?? BufferSnapshot()));
     }
 
     /// <inheritdoc/>
-    void IRaftStateMachine.Restore(SnapshotMetadata snapshot, Stream content) => ReadSnapshot(content);
+    void IRaftStateMachine.Restore(SnapshotMetadata snapshot, Stream content) => ReadSnapshot(new SnapshotInput(content));
 
-    private sealed class Copy(MemoryStream content) : IRaftSnapshotSource
+    private Action<Stream> BufferSnapshot()
     {
-        public void WriteTo(Stream output, CancellationToken cancellationToken) => content.WriteTo(output);
+        var buffer = new SnapshotBuffer();
+        WriteSnapshot(buffer);
+        return buffer.DrainTo;
+    }
 
-        public void Dispose() => content.Dispose();
+    private sealed class Source(Action<Stream> write) : IRaftSnapshotSource
+    {
+        public void WriteTo(Stream content, CancellationToken cancellationToken) => write(new CountingStream(content, cancellationToken));
+
+        public void Dispose() { }
     }
 }

@@ -18,7 +18,7 @@ public sealed partial class RaftDisk
     /// <summary>
     /// Returns whether the program should create a snapshot now. This is the case if enough entries were applied since the last one
     /// (<see cref="RaftDiskOptions.SnapshotEntries"/>, <see cref="RaftDiskOptions.SnapshotBytes"/>), or during a key rotation. It is never
-    /// the case while another snapshot is being written.
+    /// the case while another snapshot is being written. After a snapshot of 1 MiB or more, the log must first grow by that size.
     /// </summary>
     /// <param name="applied">The last applied entry.</param>
     /// <returns>True if a snapshot is due. Then call <see cref="BeginSnapshot"/>.</returns>
@@ -30,9 +30,19 @@ public sealed partial class RaftDisk
             return false;
         }
 
-        return applied >= Volatile.Read(ref _rotateAt)
-            || (applied > since && applied - since >= (ulong)_options.SnapshotEntries)
-            || (applied > since && _sizes.Bytes(since, applied) >= _options.SnapshotBytes);
+        if (applied >= Volatile.Read(ref _rotateAt))
+        {
+            return true;
+        }
+
+        if (applied <= since)
+        {
+            return false;
+        }
+
+        long bytes = _sizes.Bytes(since, applied);
+        bool isTooEarly = _snapshots.Newest is { Bytes: >= 1024 * 1024 } last && bytes < last.Bytes;
+        return !isTooEarly && (applied - since >= (ulong)_options.SnapshotEntries || bytes >= _options.SnapshotBytes);
     }
 
     /// <summary>

@@ -12,20 +12,24 @@ internal sealed class SimulatedGroup
     private readonly Random _random;
     private readonly List<WorkQueue> _workQueues = [];
     private readonly List<(ulong From, ulong To, Action Arrive, Action? Lost)> _network = [];
+    private readonly List<(ulong From, ulong To, Action Arrive, Action? Lost)> _held = [];
     private readonly Action<RaftNodeOptions>? _configure;
     private readonly Func<ulong, RaftInitialState, IMemberStorage> _storage;
+    private readonly Func<ListMachine, IRaftStateMachine>? _wrap;
     private int _incarnation;
 
     public SimulatedGroup(
         int seed,
         int members,
         Action<RaftNodeOptions>? configure = null,
-        Func<ulong, RaftInitialState, IMemberStorage>? storage = null
+        Func<ulong, RaftInitialState, IMemberStorage>? storage = null,
+        Func<ListMachine, IRaftStateMachine>? wrap = null
     )
     {
         _storage = storage ?? ((_, begin) => MemoryStorage.Of(begin));
         _random = new Random(seed);
         _configure = configure;
+        _wrap = wrap;
         ConfChange[] first = [.. Enumerable.Range(1, members).Select(id => new ConfChange(ConfChangeType.AddNode, (ulong)id))];
         for (ulong id = 1; id <= (ulong)members; id++)
         {
@@ -42,6 +46,11 @@ internal sealed class SimulatedGroup
     public int Loss { get; set; }
 
     public HashSet<(ulong, ulong)> Cut { get; } = [];
+
+    /// <summary>Holds snapshots in transit, as a slow link does.</summary>
+    public bool HoldsSnapshots { get; set; }
+
+    public int SnapshotsSent { get; set; }
 
     /// <summary>Runs after a member was created and before it starts.</summary>
     public Action<RaftNode> BeforeStart { get; set; } = static _ => { };
@@ -75,7 +84,7 @@ internal sealed class SimulatedGroup
             new RaftNodeParts
             {
                 Storage = storage,
-                StateMachine = member.Machine,
+                StateMachine = _wrap?.Invoke(member.Machine) ?? member.Machine,
                 Transport = new Transport(this, id),
                 Observer = member.Machine,
                 WorkQueues = new RaftWorkQueues(workQueues[0], workQueues[1], workQueues[2], workQueues[3]),
@@ -134,7 +143,13 @@ internal sealed class SimulatedGroup
 
     private void Step()
     {
-        WorkQueue[] ready = [.. _workQueues.Where(static workQueue => workQueue.Work.Count > 0)];
+        if (!HoldsSnapshots)
+        {
+            _network.AddRange(_held);
+            _held.Clear();
+        }
+
+        WorkQueue[] ready = [.. _workQueues.Where(static workQueue => workQueue.Work.Count > 0 && !workQueue.IsPaused)];
         int choices = ready.Length + (_network.Count > 0 ? 2 : 0);
         if (choices == 0 || _random.Next(200) == 0)
         {
@@ -205,6 +220,8 @@ internal sealed class SimulatedGroup
 
         public bool Dead { get; set; }
 
+        public bool IsPaused { get; set; }
+
         public void Post(Action work)
         {
             if (!Dead)
@@ -236,7 +253,8 @@ internal sealed class SimulatedGroup
 
             var copy = new MemoryStream();
             content.CopyTo(copy);
-            group._network.Add(
+            group.SnapshotsSent++;
+            (group.HoldsSnapshots ? group._held : group._network).Add(
                 (
                     self,
                     message.To,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Passes writes to another stream, and counts their bytes in <see cref="Position"/>. It does not close the other stream.</summary>
-internal sealed class CountingStream(Stream inner) : Stream
+/// <summary>Forwards writes to another stream until canceled, and counts their bytes in <see cref="Position"/>.</summary>
+internal sealed class CountingStream(Stream inner, CancellationToken stop) : StateMachineStream
 {
     private long _bytes;
 
@@ -17,24 +17,13 @@ internal sealed class CountingStream(Stream inner) : Stream
     public override long Position
     {
         get => _bytes;
-        set => throw new NotSupportedException();
+        set => throw new NotSupportedException("A captured snapshot is streamed to disk and cannot seek. Write it sequentially.");
     }
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        stop.ThrowIfCancellationRequested();
         inner.Write(buffer);
         _bytes += buffer.Length;
     }
-
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    public override void WriteByte(byte value) => Write([value]);
-
-    public override void Flush() => inner.Flush();
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 }

@@ -6,7 +6,8 @@ internal sealed class ObservedStream(Stream inner, Action onError) : Stream
 {
     public override bool CanRead => true;
 
-    public override bool CanSeek => inner.CanSeek;
+    // Otherwise CopyTo would ask for the length, which can hit corruption outside of a read.
+    public override bool CanSeek => false;
 
     public override bool CanWrite => false;
 

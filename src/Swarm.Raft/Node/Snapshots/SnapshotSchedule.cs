@@ -4,7 +4,7 @@ namespace Swarm.Raft;
 /// <summary>
 /// Decides when a <see cref="RaftNode"/> takes a snapshot, writes the snapshot, and then shortens the log. A snapshot is taken:
 /// <list type="bullet">
-/// <item>after <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied,</item>
+/// <item>after <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied, and at least the size of the last snapshot,</item>
 /// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries were applied, if they are large beside the last snapshot (thesis §5.1.2),</item>
 /// <item>if a new member needs a snapshot that contains this member, or the latest one cannot be read for a member,</item>
 /// <item>if the program calls <see cref="RaftNode.TakeSnapshot"/>, for example for a key rotation.</item>
@@ -32,6 +32,23 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
 
     // Only the decide queue uses this field.
     private bool _isRequestedForFollower;
+
+    // The log grows by this much between snapshots, which keeps their cost proportional to it. Twice as much again is retained for a
+    // follower: it starts up to one interval behind, and loses less than another during the transfer if its link outpaces the writes.
+    private long ScaledBytes
+    {
+        get
+        {
+            long lastBytes = Volatile.Read(ref _lastBytes);
+            return lastBytes < LargeSnapshotBytes ? 0 : Math.Min(lastBytes, node.Options.MaxLogBytes / 3);
+        }
+    }
+
+    private long IntervalBytes => Math.Max(node.Options.SnapshotBytes, ScaledBytes);
+
+    private long CatchUpBytes => Math.Min(2 * ScaledBytes, node.Options.MaxLogBytes - IntervalBytes);
+
+    internal void SetLastSize(long bytes) => Volatile.Write(ref _lastBytes, bytes);
 
     internal void SetLimits(long entries, long keepEntries)
     {
@@ -112,7 +129,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
         bool isWorthIt = lastBytes < LargeSnapshotBytes || _bytesSinceLast >= ExpansionFactor * lastBytes;
         bool isDue =
             _isRequired
-            || _bytesSinceLast >= node.Options.SnapshotBytes
+            || _bytesSinceLast >= IntervalBytes
             || (isWorthIt && (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries));
         if (isDue && !_isInProgress && applied != 0)
         {
@@ -136,13 +153,13 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
             using (source)
             {
                 using IRaftSnapshotWriter writer = storage.CreateSnapshot(snapshot);
-                using var content = new CountingStream(writer.Content);
+                using var content = new CountingStream(writer.Content, CancellationToken.None);
                 source.WriteTo(content, node.Stopping);
                 writer.Commit();
-                Volatile.Write(ref _lastBytes, content.Position);
+                SetLastSize(content.Position);
             }
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (node.Stopping.IsCancellationRequested)
         {
             return;
         }
@@ -164,6 +181,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
         if (snapshot.Index >= core.SnapshotIndex)
         {
             ulong keepFrom = core.KeepFrom(snapshot.Index, Volatile.Read(ref _keepEntries), node.Options.KeepBytes);
+            keepFrom = Math.Min(keepFrom, core.KeepForFollowers(snapshot.Index, CatchUpBytes));
             core.Compact(snapshot, keepFrom);
             node.Writing.PostCompaction(keepFrom);
         }

@@ -147,6 +147,13 @@ internal sealed class RecordReader : IDisposable
         return (end - from, entries);
     }
 
+    /// <summary>Returns to an earlier <see cref="Position"/> and its <see cref="Chain"/>.</summary>
+    internal void Rewind(long position, uint chain)
+    {
+        Position = position;
+        Chain = chain;
+    }
+
     public void Dispose() => _window.Dispose();
 
     private bool IsIntact(long offset, out RecordHeader header)

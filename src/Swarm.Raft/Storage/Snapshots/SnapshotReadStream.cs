@@ -8,10 +8,12 @@ namespace Swarm.Raft.Storage;
 public sealed class SnapshotReadStream : Stream
 {
     private readonly RecordReader _records;
+    private readonly List<(long Position, uint Chain)> _chunkStarts = [];
     private ArraySegment<byte> _chunk = ArraySegment<byte>.Empty;
     private long _bytes;
     private long _chunks;
-    private long _bytesRead;
+    private long _position;
+    private long? _length;
     private bool _ended;
 
     internal SnapshotReadStream(IBlockFile file, ILogCipher cipher)
@@ -43,20 +45,35 @@ public sealed class SnapshotReadStream : Stream
     /// <summary>Returns true.</summary>
     public override bool CanRead => true;
 
-    /// <summary>Returns false.</summary>
-    public override bool CanSeek => false;
+    /// <summary>Returns true.</summary>
+    public override bool CanSeek => true;
 
     /// <summary>Returns false.</summary>
     public override bool CanWrite => false;
 
-    /// <summary>Not supported: the size of the content is unknown until the end.</summary>
-    public override long Length => throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+    /// <summary>Gets the content size in bytes. The first call reads and verifies the rest of the file.</summary>
+    public override long Length
+    {
+        get
+        {
+            while (_length is null)
+            {
+                Next();
+            }
 
-    /// <summary>Gets the number of bytes that were read. Cannot be set.</summary>
+            return _length.Value;
+        }
+    }
+
+    /// <summary>Gets or sets the position of the next read. Skipped content is still read and verified.</summary>
     public override long Position
     {
-        get => _bytesRead;
-        set => throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+        get => _position;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfNegative(value);
+            _position = value;
+        }
     }
 
     internal uint KeyId { get; }
@@ -68,15 +85,25 @@ public sealed class SnapshotReadStream : Stream
     /// <exception cref="LogIOException">The disk failed.</exception>
     public override int Read(Span<byte> buffer)
     {
-        while (_chunk.Count == 0 && !_ended)
+        if (_position < _bytes - _chunk.Count)
         {
+            Rewind();
+        }
+
+        while (_position >= _bytes)
+        {
+            if (_ended)
+            {
+                return 0;
+            }
+
             Next();
         }
 
-        int read = Math.Min(buffer.Length, _chunk.Count);
-        _chunk.AsSpan(0, read).CopyTo(buffer);
-        _chunk = _chunk[read..];
-        _bytesRead += read;
+        int left = (int)(_bytes - _position);
+        int read = Math.Min(buffer.Length, left);
+        _chunk.AsSpan(_chunk.Count - left, read).CopyTo(buffer);
+        _position += read;
         return read;
     }
 
@@ -109,12 +136,15 @@ public sealed class SnapshotReadStream : Stream
     /// <summary>Does nothing.</summary>
     public override void Flush() { }
 
-    /// <summary>Not supported.</summary>
-    /// <param name="offset">Not used.</param>
-    /// <param name="origin">Not used.</param>
-    /// <returns>Nothing.</returns>
+    /// <inheritdoc/>
     public override long Seek(long offset, SeekOrigin origin) =>
-        throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+        Position = origin switch
+        {
+            SeekOrigin.Begin => offset,
+            SeekOrigin.Current => Position + offset,
+            SeekOrigin.End => Length + offset,
+            _ => throw new ArgumentOutOfRangeException(nameof(origin)),
+        };
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
@@ -149,8 +179,24 @@ public sealed class SnapshotReadStream : Stream
         base.Dispose(disposing);
     }
 
+    private void Rewind()
+    {
+        // Every chunk but the last is full.
+        _chunks = _position / SnapshotWriteStream.ChunkBytes;
+        _bytes = _chunks * SnapshotWriteStream.ChunkBytes;
+        _ended = false;
+        (long position, uint chain) = _chunkStarts[(int)_chunks];
+        _records.Rewind(position, chain);
+    }
+
     private void Next()
     {
+        _chunk = ArraySegment<byte>.Empty;
+        if (_chunks == _chunkStarts.Count)
+        {
+            _chunkStarts.Add((_records.Position, _records.Chain));
+        }
+
         if (!_records.TryNext(out RecordHeader header, out ArraySegment<byte> body))
         {
             throw Corrupted("a chunk is damaged");
@@ -175,7 +221,7 @@ public sealed class SnapshotReadStream : Stream
             throw Corrupted($"its last record does not match its content of {_bytes} bytes in {_chunks} chunks");
         }
 
-        _chunk = ArraySegment<byte>.Empty;
+        _length = _bytes;
         _ended = true;
     }
 

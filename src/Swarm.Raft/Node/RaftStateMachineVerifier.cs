@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft;
+
+/// <summary>Checks a state machine in a unit test, without a group, a disk or a particular test framework.</summary>
+public static class RaftStateMachineVerifier
+{
+    /// <summary>
+    /// Checks that the commands produce the same results and states on a second instance, and after restoring a snapshot taken at any
+    /// point. The running time is quadratic in the number of commands.
+    /// </summary>
+    /// <typeparam name="TMachine">The state machine type.</typeparam>
+    /// <param name="create">Creates a new, empty state machine.</param>
+    /// <param name="describe">Renders the entire state for comparison. Sort unordered collections.</param>
+    /// <param name="commands">One or more typed commands, or byte arrays for an untyped state machine.</param>
+    /// <exception cref="InvalidOperationException">A check failed. Exceptions from the state machine propagate unchanged.</exception>
+    /// <exception cref="ArgumentException">There are no commands, or one of them could not be proposed.</exception>
+    public static void Verify<TMachine>(Func<TMachine> create, Func<TMachine, string> describe, params object[] commands)
+        where TMachine : RaftStateMachine
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        ArgumentNullException.ThrowIfNull(describe);
+        ArgumentNullException.ThrowIfNull(commands);
+        ArgumentOutOfRangeException.ThrowIfZero(commands.Length, nameof(commands));
+
+        TMachine original = create();
+        byte[][] log = [.. commands.Select(command => Encode(original, command))];
+        List<string> states = [describe(original)];
+        List<byte[]> results = [];
+        List<IRaftSnapshotSource> snapshots = [];
+        ((IRaftStateMachine)original).Snapshot(snapshots.Add);
+        foreach (byte[] command in log)
+        {
+            results.Add(Apply(original, command));
+            _ = (original as ITypedStateMachine)?.DecodeResult(results[^1]);
+            states.Add(describe(original));
+            ((IRaftStateMachine)original).Snapshot(snapshots.Add);
+        }
+
+        TMachine used = create();
+        Replay(used, 0, "The state machine is not deterministic. Use only the command and the state");
+        for (int position = 0; position < snapshots.Count; position++)
+        {
+            // Writing this late exposes a captured view that later commands have modified.
+            using IRaftSnapshotSource source = snapshots[position];
+            using var content = new MemoryStream();
+            source.WriteTo(content, CancellationToken.None);
+
+            TMachine fresh = create();
+            Restore(fresh, content);
+            Replay(fresh, position, "A snapshot did not restore the state. Write every field, flush writers, and capture immutable data");
+            Restore(used, content);
+            Replay(used, position, "ReadSnapshot kept part of the previous state. Clear the state first");
+        }
+
+        void Replay(TMachine machine, int start, string problem)
+        {
+            for (int count = start; count <= log.Length; count++)
+            {
+                if (count > start && !Apply(machine, log[count - 1]).AsSpan().SequenceEqual(results[count - 1]))
+                {
+                    throw new InvalidOperationException($"{problem}. Command {count} returned a different result.");
+                }
+
+                string state = describe(machine);
+                if (state != states[count])
+                {
+                    throw new InvalidOperationException($"{problem}. After {count} commands, expected '{states[count]}', got '{state}'.");
+                }
+            }
+        }
+    }
+
+    private static byte[] Encode(RaftStateMachine machine, object command)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        if (machine is ITypedStateMachine typed)
+        {
+            return typed.EncodeCommand(command, typeof(object));
+        }
+
+        return command is byte[] { Length: > 0 } bytes
+            ? bytes
+            : throw new ArgumentException($"Commands for {machine.GetType()} must be non-empty byte arrays.", nameof(command));
+    }
+
+    private static byte[] Apply(IRaftStateMachine machine, byte[] command) =>
+        machine.Apply(new LogEntry(1, 1, command)) is byte[] result ? [.. result] : [];
+
+    private static void Restore(IRaftStateMachine machine, MemoryStream content)
+    {
+        content.Position = 0;
+        machine.Restore(SnapshotMetadata.None, content);
+    }
+}
