@@ -10,6 +10,9 @@ internal enum GroupRequestKind : byte
     Propose = 1,
     ChangeMember = 2,
     ReplaceMember = 3,
+
+    /// <summary>Tests a path. The last member on it responds immediately, and ignores the data.</summary>
+    Ping = 4,
 }
 
 /// <summary>
@@ -21,8 +24,37 @@ internal static class GroupRequest
     private const byte Ok = 0;
     private const byte Failed = 255;
     private const int HeadBytes = 9;
+    private const int RequestHeadBytes = 6;
 
-    internal static byte[] Encode(GroupRequestKind kind, ReadOnlyMemory<byte> data) => [(byte)kind, .. data.Span];
+    /// <summary>Encodes a request: its kind, whether a follower should relay it, how long the sender will wait, and its data.</summary>
+    internal static byte[] Encode(GroupRequestKind kind, bool relay, TimeSpan timeout, ReadOnlyMemory<byte> data)
+    {
+        byte[] request = [(byte)kind, (byte)(relay ? 1 : 0), 0, 0, 0, 0, .. data.Span];
+        BinaryPrimitives.WriteInt32LittleEndian(request.AsSpan(2), (int)timeout.TotalMilliseconds);
+        return request;
+    }
+
+    /// <exception cref="InvalidOperationException">The request is malformed.</exception>
+    internal static (GroupRequestKind Kind, bool Relay, TimeSpan Timeout, ReadOnlyMemory<byte> Data) DecodeRequest(
+        ReadOnlyMemory<byte> request
+    )
+    {
+        // A malformed command must never reach the log, where it would stop every member.
+        ReadOnlySpan<byte> bytes = request.Span;
+        if (
+            bytes.Length < RequestHeadBytes
+            || !Enum.IsDefined((GroupRequestKind)bytes[0])
+            || ((GroupRequestKind)bytes[0] == GroupRequestKind.Propose && !SessionCommand.IsValid(bytes[RequestHeadBytes..]))
+        )
+        {
+            throw new InvalidOperationException(
+                "The leader does not recognize this request. Use the same version of Swarm.Raft.Hosting on all members."
+            );
+        }
+
+        long milliseconds = Math.Max(0, BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]));
+        return ((GroupRequestKind)bytes[0], bytes[1] != 0, TimeSpan.FromMilliseconds(milliseconds), request[RequestHeadBytes..]);
+    }
 
     internal static byte[] EncodeResult(ulong index, byte[] result) => Encode(Ok, index, result);
 

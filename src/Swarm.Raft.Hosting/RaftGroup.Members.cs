@@ -15,11 +15,12 @@ public partial class RaftGroup
     /// </summary>
     /// <param name="id">The id of the new member: not 0, and never used before.</param>
     /// <param name="address">Its address, such as <c>10.0.0.4:7001</c> or <c>host:7001</c>.</param>
-    /// <param name="cancellationToken">Ends the wait. Without it, this call waits until the new member has the state.</param>
+    /// <param name="cancellationToken">Cancels the call. The member may still be added.</param>
     /// <returns>A task that ends when the member can vote.</returns>
     /// <exception cref="RaftException">
     /// <see cref="RaftErrorCode.InvalidChange"/>: the host at this address does not wait to join with this id, or another call removed the
-    /// new member. Other codes: there is no leader, or the outcome is unknown. Then call this method again with the same values.
+    /// new member. Other codes: <see cref="RaftGroupOptions.RequestTimeout"/> elapsed, for example while the member was still receiving a
+    /// large state. The transfer continues; call this method again with the same arguments to finish adding the member.
     /// </exception>
     /// <exception cref="ArgumentException">The id is 0, or belonged to a removed member.</exception>
     /// <exception cref="FormatException">The address is not valid.</exception>
@@ -36,7 +37,8 @@ public partial class RaftGroup
             );
         }
 
-        await ReadBarrierAsync(cancellationToken);
+        using GroupCall call = BeginCall(cancellationToken);
+        await CatchUpAsync(call);
         if (Machine.Addresses.IsRemoved(id))
         {
             throw new ArgumentException(
@@ -47,24 +49,24 @@ public partial class RaftGroup
 
         if (!Members.ContainsKey(id))
         {
-            await InviteAsync(id, address, cancellationToken);
-            await ExecuteAsync(GroupRequestKind.ChangeMember, learner.Encode(), cancellationToken);
+            try
+            {
+                await InviteAsync(id, address, call.Token);
+            }
+            catch (Exception) when (call.Token.IsCancellationRequested)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                throw new RaftException(
+                    $"Member {id} did not respond at {address}. Start it with {nameof(RaftGroupOptions.Join)} = true, then try again.",
+                    RaftErrorCode.ChangeNotAllowed
+                );
+            }
+
+            await ExecuteAsync(GroupRequestKind.ChangeMember, learner.Encode(), call);
         }
 
         byte[] voter = RaftAddresses.CreateChange(ConfChangeType.AddNode, id, address).Encode();
-        while (true)
-        {
-            try
-            {
-                await ExecuteAsync(GroupRequestKind.ChangeMember, voter, cancellationToken);
-                return;
-            }
-            catch (RaftException e) when (e.Code == RaftErrorCode.ChangeNotAllowed)
-            {
-                // The new member does not run yet, or still receives the state.
-                await Task.Delay(RetryDelay, cancellationToken);
-            }
-        }
+        await ExecuteAsync(GroupRequestKind.ChangeMember, voter, call);
     }
 
     /// <summary>
@@ -82,13 +84,14 @@ public partial class RaftGroup
     /// another id: the message contains it.</exception>
     public virtual async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
     {
-        await ReadBarrierAsync(cancellationToken);
+        using GroupCall call = BeginCall(cancellationToken);
+        await CatchUpAsync(call);
         RaftAddresses addresses = Machine.Addresses;
         if (addresses.Members.ContainsKey(id))
         {
             // A removed member may never receive its own removal, so it must not wait for that.
             byte[] change = new ConfChange(ConfChangeType.RemoveNode, id).Encode();
-            await ExecuteAsync(GroupRequestKind.ChangeMember, change, cancellationToken, waitForState: id != Id);
+            await ExecuteAsync(GroupRequestKind.ChangeMember, change, call, waitForState: id != Id);
         }
         else if (addresses.IsRemoved(id) && Options.Members.TryGetValue(id, out string? address))
         {
@@ -120,7 +123,7 @@ public partial class RaftGroup
         )
         {
             throw new RaftException(
-                $"Member {change.NodeId} has not received the state yet. Check that its program runs.",
+                $"Member {change.NodeId} has not received the state yet. Check that it is running, then call AddMemberAsync again.",
                 RaftErrorCode.ChangeNotAllowed,
                 node.Id
             );
@@ -236,12 +239,12 @@ public partial class RaftGroup
             await ExecuteAsync(
                 GroupRequestKind.ChangeMember,
                 RaftAddresses.CreateChange(ConfChangeType.UpdateNode, Id, address).Encode(),
-                default
+                CancellationToken.None
             );
         }
         catch (Exception e) when (e is RaftException or InvalidOperationException or OperationCanceledException)
         {
-            // The next leader receives the address.
+            // AnnounceAddressAsync retries.
         }
         catch (Exception e)
         {

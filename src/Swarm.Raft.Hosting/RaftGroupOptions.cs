@@ -26,10 +26,10 @@ public sealed class RaftGroupOptions
     } = "";
 
     /// <summary>
-    /// Gets or sets the addresses of the first members, by id, such as <c>[1] = "10.0.0.1:7001"</c>. All first members need the same list,
-    /// and the first start needs all of them once. Later, a member with an empty directory uses it to find the others, and
-    /// <see cref="RaftGroup.AddMemberAsync"/> and <see cref="RaftGroup.RemoveMemberAsync"/> change the members. Empty by default: a group with
-    /// only this member, which opens no port.
+    /// Gets or sets the member addresses by id, such as <c>[1] = "10.0.0.1:7001"</c>. To create a group, start all its members with the
+    /// same list. After that, the list only helps members find each other, for example when their addresses change; use
+    /// <see cref="RaftGroup.AddMemberAsync"/> and <see cref="RaftGroup.RemoveMemberAsync"/> to change membership. Empty by default, which
+    /// creates a single-member group that opens no port.
     /// </summary>
     public Dictionary<ulong, string> Members { get; set; } = [];
 
@@ -48,9 +48,9 @@ public sealed class RaftGroupOptions
     public string? ForceNewGroup { get; set; }
 
     /// <summary>
-    /// Gets or sets the address and the port on which this member listens, for example <c>0.0.0.0:7001</c> for all addresses. Null by
-    /// default: the address of this member in <see cref="Members"/>. If that is a host name, the member listens on the first IP address
-    /// that this machine finds for the name.
+    /// Gets or sets the address and port to listen on, such as <c>0.0.0.0:7001</c> for all interfaces. Null by default, which uses this
+    /// member's entry in <see cref="Members"/>. For a host name, the member waits until the name resolves to a local IP address, listens on
+    /// that address only, and follows later changes.
     /// </summary>
     public string? Listen { get; set; }
 
@@ -58,8 +58,8 @@ public sealed class RaftGroupOptions
     public RaftTlsOptions Tls { get; } = new();
 
     /// <summary>
-    /// Gets or sets the time for which a call waits for a leader: 10 s by default, 0 to 1 h. A call that already reached the leader can
-    /// take longer.
+    /// Gets or sets the time within which a proposal, read or membership change completes or fails, including all retries: 10 s by default,
+    /// 1 ms to 1 h. Allow for several election timeouts, so that calls can ride out a leader change.
     /// </summary>
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
@@ -87,9 +87,9 @@ public sealed class RaftGroupOptions
         Check(errors, !string.IsNullOrWhiteSpace(Directory), nameof(Directory), "is not set");
         Check(
             errors,
-            RequestTimeout >= TimeSpan.Zero && RequestTimeout <= TimeSpan.FromHours(1),
+            RequestTimeout >= TimeSpan.FromMilliseconds(1) && RequestTimeout <= TimeSpan.FromHours(1),
             nameof(RequestTimeout),
-            "must be from 0 to 1 h"
+            "must be from 1 ms to 1 h"
         );
         Check(
             errors,

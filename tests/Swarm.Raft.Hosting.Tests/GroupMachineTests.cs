@@ -12,7 +12,7 @@ public sealed class GroupMachineTests
 
         machine.Apply(new LogEntry(1, 1, new byte[] { 1 }, EntryType.ConfChange));
         machine.Apply(new LogEntry(1, 2, default));
-        machine.Apply(new LogEntry(1, 3, new byte[] { 1 }));
+        machine.Apply(new LogEntry(1, 3, new ProposerSession(1).Begin(new byte[] { 1 }, null, 0).Encode()));
 
         Assert.Equal(1, counter.Count);
         Assert.True(machine.WaitForAsync(3).IsCompleted);

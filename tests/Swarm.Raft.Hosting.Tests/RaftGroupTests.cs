@@ -135,7 +135,9 @@ public sealed class RaftGroupTests
         await hosts.AddAsync(2, 1);
         await hosts.StopAsync(1);
         hosts.Kill(3);
-        hosts.RequestTimeout = TimeSpan.FromMilliseconds(100);
+
+        // The leader needs an election timeout to find out that member 3 is gone.
+        hosts.RequestTimeout = TimeSpan.FromSeconds(3);
         await hosts.StartAsync(1, 1, 2, 3);
 
         RaftException error;

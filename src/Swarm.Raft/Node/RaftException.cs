@@ -38,7 +38,7 @@ public sealed class RaftException : Exception
             RaftErrorCode.NotLeader when leader != 0 => $"This member is not the leader. Send the request to member {leader}.",
             RaftErrorCode.NotLeader => "This member is not the leader, and no leader is known now. Try again later.",
             RaftErrorCode.OutcomeUnknown =>
-                "The leadership changed during this request. It may have been executed. Read the state before you try again.",
+                "The leader changed or the connection failed. The request may still take effect, so retry it only if it is idempotent.",
             RaftErrorCode.Busy => "Too many requests are waiting on this member. Try again later.",
             RaftErrorCode.ChangeNotAllowed => "The members cannot be changed in this way now. Another membership change may be in "
                 + "progress. Try again later.",

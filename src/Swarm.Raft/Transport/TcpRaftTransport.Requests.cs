@@ -19,7 +19,7 @@ public sealed partial class TcpRaftTransport
     /// </summary>
     /// <param name="member">The id of the member.</param>
     /// <param name="request">The request: any data of up to <see cref="TcpRaftTransportOptions.MaxMessageBytes"/> bytes.</param>
-    /// <param name="cancellationToken">Ends the wait. The member may still execute the request.</param>
+    /// <param name="cancellationToken">Cancels the call, which has no timeout of its own. The request may still be executed.</param>
     /// <returns>The response.</returns>
     /// <exception cref="IOException">The member cannot be reached. It did not receive the request.</exception>
     /// <exception cref="RaftException">OutcomeUnknown: the connection failed before the response. The member may have executed the
@@ -57,6 +57,15 @@ public sealed partial class TcpRaftTransport
         }
     }
 
+    /// <summary>Like <see cref="RequestAsync"/>, but never queues behind other requests. The caller limits size and concurrency.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public async Task<ReadOnlyMemory<byte>> ProbeAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
+        return await RequestOnceAsync(member, request, stop.Token);
+    }
+
     private async Task<byte[]> RequestOnceAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         TcpPeerConnection? connection = TakeIdleConnection(member) ?? await OpenAsync(member, ConnectionKind.Requests, stop);
@@ -72,7 +81,12 @@ public sealed partial class TcpRaftTransport
         }
         finally
         {
-            connection?.Dispose();
+            if (connection is not null)
+            {
+                // Whatever broke or stalled this connection probably hit the idle ones too, and each would cost a retry to find out.
+                connection.Dispose();
+                CloseIdleConnections(member);
+            }
         }
     }
 
@@ -92,6 +106,20 @@ public sealed partial class TcpRaftTransport
         catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
         {
             throw new RaftException(RaftErrorCode.OutcomeUnknown, member);
+        }
+    }
+
+    /// <summary>Serves requests on the connection's own thread. <see cref="MaxConnections"/> bounds the number of these threads.</summary>
+    private void ServeRequests(TcpPeerConnection connection, CancellationToken stop)
+    {
+        connection.AllowIdling();
+        while (Options.OnRequest is { } respond)
+        {
+            byte[] request = connection.Read(Options.MaxMessageBytes);
+#pragma warning disable RS0030 // An await would move this loop to the thread pool, which may be blocked.
+            connection.Write(respond(request, stop).GetAwaiter().GetResult().Span);
+#pragma warning restore RS0030
+            connection.Flush();
         }
     }
 
@@ -146,6 +174,14 @@ public sealed partial class TcpRaftTransport
 
             idle.Push(connection);
             return true;
+        }
+    }
+
+    private void CloseIdleConnections(ulong member)
+    {
+        while (TakeIdleConnection(member) is { } connection)
+        {
+            connection.Dispose();
         }
     }
 
