@@ -69,6 +69,9 @@ internal static partial class GroupLog
     )]
     public static partial void LogDamaged(ILogger logger, string group, string file, string finding, string oldLog);
 
+    [LoggerMessage(EventId = 817, Level = LogLevel.Error, Message = "Raft group {Group}: a leadership callback threw an exception")]
+    public static partial void CallbackFailed(ILogger logger, string group, Exception error);
+
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);
 

@@ -74,6 +74,7 @@ public partial class RaftGroup
                 WorkQueues = workQueues,
             }
         );
+        WatchLeadership(_node);
         _transport.Start(_node);
         _node.Start();
         if (Options.Members.Count <= 1 && !Options.Join)
@@ -87,7 +88,9 @@ public partial class RaftGroup
         _started.TrySetResult(_node);
     }
 
-    private async Task RunAsync(CancellationToken stop)
+    private Task RunAsync(CancellationToken stop) => Task.WhenAll(MaintainMembershipAsync(stop), AnnounceAddressAsync(stop));
+
+    private async Task MaintainMembershipAsync(CancellationToken stop)
     {
         try
         {
@@ -124,6 +127,12 @@ public partial class RaftGroup
 
     private async Task AskUntilDecidedAsync(CancellationToken stop)
     {
+        // An existing group can't contact a member that isn't listening, so silence proves nothing until then.
+        while (_transport!.ListenProblem is not null)
+        {
+            await Task.Delay(LookInterval, stop);
+        }
+
         // The leader of an existing group tries to connect every second. If this machine was off, the leader's system repeats its first
         // packet after at most 4 s. So wait 4.5 s. With a loopback address, all members are on this machine, and 1.4 s are enough.
         string address = $"tcp://{Options.Members.GetValueOrDefault(Options.Id)}";
@@ -296,12 +305,7 @@ public partial class RaftGroup
         }
     }
 
-    private ulong[] FindLostMembers(ReplaceRequest request) =>
-        [
-            .. Members
-                .Where(m => m.Key != request.Id && (m.Key == request.ConfiguredId || m.Value == request.Address))
-                .Select(static m => m.Key),
-        ];
+    private ulong[] FindLostMembers(ReplaceRequest request) => MemberStart.FindPredecessors(request, Members, _node!.Members);
 
     /// <summary>If this member lost its directory, asks the group to replace the old member.</summary>
     private async Task ReplaceLostMemberAsync(CancellationToken stop)
@@ -357,7 +361,7 @@ public partial class RaftGroup
     {
         lock (_starting)
         {
-            return GroupErrors.DescribeStart(Options, _start!);
+            return _transport?.ListenProblem ?? GroupErrors.DescribeStart(Options, _start!);
         }
     }
 

@@ -38,6 +38,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         Options = options;
         StateMachine = stateMachine;
         _logger = logger ?? NullLogger.Instance;
+        _signals = new LeadershipSignals(ReadLeadership, RaiseLeaderChanged, error => GroupLog.CallbackFailed(_logger, name, error));
         Machine = new GroupMachine(stateMachine, OnMembersChanged);
     }
 
@@ -52,12 +53,6 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     /// returned as a new member with another id.
     /// </summary>
     public virtual ulong Id => _start is { IsDecided: true } start ? start.Record.Id : Options.Id;
-
-    /// <summary>Gets the id of the leader; 0 if no leader is known now.</summary>
-    public virtual ulong Leader => _node?.Leader ?? 0;
-
-    /// <summary>Gets whether this member is the leader. Another member may already have replaced it.</summary>
-    public virtual bool IsLeader => _node is { LeadingTerm: not 0 };
 
     /// <summary>Gets the addresses of the members, by id. Empty text for a member without an address.</summary>
     public virtual IReadOnlyDictionary<ulong, string> Members => Machine.Addresses.Members;
@@ -158,6 +153,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             return;
         }
 
+        _signals?.Refresh();
+        _signals?.WakeWaiters();
         await _stop.CancelAsync();
         await _background;
         if (_transport is { } transport)
@@ -192,6 +189,11 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             return HealthCheckResult.Unhealthy($"This member was removed from the Raft group '{Name}'.");
         }
 
+        if (_transport?.ListenProblem is { } listenProblem)
+        {
+            return HealthCheckResult.Degraded(listenProblem);
+        }
+
         if (_node is { IsRepairing: true })
         {
             return HealthCheckResult.Degraded(
@@ -211,7 +213,59 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             return HealthCheckResult.Degraded($"These members of the Raft group '{Name}' cannot be reached: {string.Join(", ", missing)}.");
         }
 
+        if (_node is { IsInstallingSnapshot: true })
+        {
+            return HealthCheckResult.Degraded($"Member {Id} of the Raft group '{Name}' is lagging behind and is installing a snapshot.");
+        }
+
         return HealthCheckResult.Healthy();
+    }
+
+    /// <summary>
+    /// Extends <see cref="CheckHealth"/> by probing each step of a write, without adding to the log. Lag cannot be judged from local state:
+    /// the commit index that a lagging member knows is as old as the entries it is receiving.
+    /// </summary>
+    internal async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default)
+    {
+        HealthCheckResult known = CheckHealth();
+        if (known.Status != HealthStatus.Healthy || _node is not { } node)
+        {
+            return known;
+        }
+
+        // Kubernetes probes time out after 1 s by default, which is also the default election timeout.
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(node.ElectionTimeout * 0.8);
+        string problem = "is lagging behind. It may be receiving a snapshot, or its network, disk or state machine may be slow";
+        try
+        {
+            RaftStatus status = await node.GetStatusAsync(limit.Token);
+            await node.ReadBarrierAsync(limit.Token);
+
+            problem = "has commands that are not being committed. Check the disks of all members and the network between them";
+            while (node.AppliedIndex < status.LastIndex)
+            {
+                await Task.Delay(node.ElectionTimeout / 100, limit.Token);
+            }
+
+            ulong leader = Leader;
+            if (leader != 0 && leader != Id)
+            {
+                // The leader rejects an empty request, which is enough to show that it responds.
+                problem = $"cannot forward commands to the leader, member {leader}. Check the network between them";
+                await _transport!.RequestAsync(leader, ReadOnlyMemory<byte>.Empty, limit.Token);
+            }
+
+            return CheckHealth();
+        }
+        catch (Exception e) when (e is OperationCanceledException or RaftException or IOException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            known = CheckHealth();
+            return known.Status == HealthStatus.Healthy
+                ? HealthCheckResult.Degraded($"Member {Id} of the Raft group '{Name}' {problem}.")
+                : known;
+        }
     }
 
     private string GetAdvice(Exception failure) =>
@@ -226,6 +280,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         if (Machine.Addresses.IsRemoved(Id))
         {
             GroupLog.MemberRemoved(_logger, Id, Name);
+            Signals.WakeWaiters();
         }
     }
 
@@ -233,15 +288,9 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     {
         private bool _knowsLeader;
 
-        public void StartedLeading(ulong term, ulong lastIndex)
-        {
-            // LeaderChanged reports this, too.
-        }
+        public void StartedLeading(ulong term, ulong lastIndex) => group.Signals.Refresh();
 
-        public void StoppedLeading(ulong term)
-        {
-            // LeaderChanged reports this, too.
-        }
+        public void StoppedLeading(ulong term) => group.Signals.Refresh();
 
         public void LeaderChanged(ulong leader, ulong term)
         {
@@ -265,6 +314,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         public void Failed(Exception reason)
         {
             group._failure = reason;
+            group.Signals.WakeWaiters();
 
             // The message of a contradiction between two logs is complete. Other errors can come from the state machine of the program.
             GroupLog.MemberFailed(

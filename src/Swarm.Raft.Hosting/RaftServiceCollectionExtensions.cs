@@ -91,6 +91,6 @@ public static class RaftServiceCollectionExtensions
     private sealed class GroupHealthCheck(RaftGroup group) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-            Task.FromResult(group.CheckHealth());
+            group.CheckHealthAsync(cancellationToken);
     }
 }

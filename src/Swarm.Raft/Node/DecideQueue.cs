@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 
@@ -62,10 +63,15 @@ internal sealed class DecideQueue
 
     internal bool IsStarted => _timer is not null;
 
+    internal LeaderContact? Contact { get; set; }
+
     internal void StartTimer()
     {
         _tickFrom = _time.GetTimestamp();
-        _timer = _time.CreateTimer(static inbox => ((RaftInbox)inbox!).Wake(), _node.Inbox, TickInterval, TickInterval);
+        _timer =
+            _time == TimeProvider.System && _node.WorkQueues.Deciding is RaftWorkQueue
+                ? new DedicatedTimer($"raft-{_node.Id:x}-tick", _node.Inbox.Wake, TickInterval, TickInterval)
+                : _time.CreateTimer(static inbox => ((RaftInbox)inbox!).Wake(), _node.Inbox, TickInterval, TickInterval);
     }
 
     internal void StopTimer() => _timer?.Dispose();
@@ -94,6 +100,7 @@ internal sealed class DecideQueue
         {
             RejectInputs();
             _reads.RejectAll(RaftErrorCode.Stopped);
+            Contact?.ReportChange();
             return;
         }
 
@@ -127,6 +134,8 @@ internal sealed class DecideQueue
 
     private void Decide(RaftInputs inputs)
     {
+        Contact?.BeginTurn(_core);
+
         // A leader must check its clock before it responds: after a pause of the process, its lease has expired. A follower processes the
         // messages of its leader first: they prove that the leader is alive.
         bool led = _core.Role == RaftRole.Leader;
@@ -178,11 +187,13 @@ internal sealed class DecideQueue
         }
 
         _slowDisk.CheckLeader();
+        Contact?.Update(_core);
         while (_core.HasReady)
         {
             ProcessReady(_core.TakeReady());
         }
 
+        Contact?.ReportChange();
         _node.Snapshots.TakeIfFollowerNeedsOne();
         int ticks = GetTicksPerWake();
         if (ticks != _ticksPerWake)
@@ -214,6 +225,7 @@ internal sealed class DecideQueue
         try
         {
             _core.Step(_slowDisk.WithoutUselessProbe(message));
+            Contact?.Observe(message);
         }
         catch (ArgumentException)
         {
@@ -311,7 +323,7 @@ internal sealed class DecideQueue
         {
             if (_reads.Take(state.Context, TryCompleteLeadershipCheck) is { } reads)
             {
-                _node.Applying.Post(new ApplyWork { Reads = reads, Index = state.Index });
+                CompleteWhenApplied(reads, state.Index);
             }
         }
 
@@ -335,6 +347,19 @@ internal sealed class DecideQueue
         {
             _node.Writing.Post(ready);
         }
+    }
+
+    private void CompleteWhenApplied(List<TaskCompletionSource> reads, ulong index)
+    {
+        // The applied index alone is not enough: at startup, it is set before the snapshot has been restored.
+        if (_node.Inbox.AllowsInlining && _node.LeadingTerm != 0 && _node.AppliedIndex >= index)
+        {
+            _node.Inbox.Completed(reads.Count);
+            reads.ForEach(static read => read.TrySetResult());
+            return;
+        }
+
+        _node.Applying.Post(new ApplyWork { Reads = reads, Index = index });
     }
 
     // A member that has lost its leadership gets the read index from its successor.

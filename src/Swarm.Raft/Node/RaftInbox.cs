@@ -29,6 +29,12 @@ internal sealed class RaftInbox(RaftNode node)
 
     internal int Waiting => Volatile.Read(ref _waiting);
 
+    /// <summary>
+    /// Gets or sets whether an idle member decides on the thread that delivers an input, which saves a context switch. Only the built-in
+    /// transport turns this on, because a custom one may hold a lock while it delivers a message.
+    /// </summary>
+    internal bool AllowsInlining { get; set; }
+
     private bool IsFull => Waiting >= node.Options.MaxWaiting;
 
     internal void Open()
@@ -89,7 +95,7 @@ internal sealed class RaftInbox(RaftNode node)
             _received.Messages.Add(message);
         }
 
-        Wake();
+        Schedule(AllowsInlining);
     }
 
     internal void Add(PendingProposal proposal)
@@ -107,7 +113,7 @@ internal sealed class RaftInbox(RaftNode node)
             return;
         }
 
-        Wake();
+        Schedule(proposal.OnlyIndex == 0 && CanBorrowCaller());
     }
 
     internal void AddRead(TaskCompletionSource read)
@@ -124,11 +130,17 @@ internal sealed class RaftInbox(RaftNode node)
             return;
         }
 
-        Wake();
+        Schedule(CanBorrowCaller());
     }
 
     /// <summary>Schedules a turn of the decide queue, unless a turn is already waiting.</summary>
-    internal void Wake()
+    internal void Wake() => Schedule(inline: false);
+
+    // Concurrent requests gain more from batching. And async work that a turn starts must not capture the caller's scheduler.
+    private bool CanBorrowCaller() =>
+        AllowsInlining && Waiting == 1 && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
+
+    private void Schedule(bool inline)
     {
         lock (_gate)
         {
@@ -140,7 +152,10 @@ internal sealed class RaftInbox(RaftNode node)
             _isPosted = true;
         }
 
-        node.WorkQueues.Deciding.Post(node.Deciding.Turn);
+        if (!inline || node.WorkQueues.Deciding is not RaftWorkQueue queue || !queue.TryRunInline(node.Deciding.Turn))
+        {
+            node.WorkQueues.Deciding.Post(node.Deciding.Turn);
+        }
     }
 
     /// <summary>Exchanges empty lists for the received inputs. Returns false if the member has not started.</summary>

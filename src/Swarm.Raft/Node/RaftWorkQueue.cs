@@ -3,26 +3,28 @@ namespace Swarm.Raft;
 
 #pragma warning disable RS0030 // This I/O adapter runs work on threads.
 
-/// <summary>A work queue on the thread pool, or on its own thread for work that blocks on a disk. Thread-safe.</summary>
+/// <summary>A work queue with a dedicated thread. Thread-safe.</summary>
 internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Queue<Action> _work = new();
 
     // A SemaphoreSlim would spin before it sleeps, and so take the CPU from the threads that produce the next work.
-    private readonly AutoResetEvent? _wake;
+    private readonly AutoResetEvent _wake = new(false);
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Thread? _unstarted;
     private bool _running;
     private bool _stopped;
 
     /// <summary>Creates a work queue.</summary>
-    /// <param name="ownThread">The name of a new background thread for this queue. Null: the queue uses the thread pool.</param>
-    public RaftWorkQueue(string? ownThread = null)
+    /// <param name="name">The thread name.</param>
+    /// <param name="isLazy">True to start the thread on first use, for a queue that its owner may replace.</param>
+    public RaftWorkQueue(string name, bool isLazy = false)
     {
-        if (ownThread is not null)
+        _unstarted = new Thread(RunThread) { IsBackground = true, Name = name };
+        if (!isLazy)
         {
-            _wake = new AutoResetEvent(false);
-            new Thread(RunThread) { IsBackground = true, Name = ownThread }.Start();
+            EnsureStarted();
         }
     }
 
@@ -70,26 +72,49 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
         }
 
         await _idle.Task;
-        _wake?.Dispose();
+        _wake.Dispose();
     }
+
+    /// <summary>Runs one item on the calling thread if the queue is idle. Anything posted meanwhile runs on the queue's thread.</summary>
+    public bool TryRunInline(Action work)
+    {
+        lock (_gate)
+        {
+            if (_running || _stopped)
+            {
+                return false;
+            }
+
+            _running = true;
+        }
+
+        Run(work);
+        lock (_gate)
+        {
+            if (_work.Count == 0)
+            {
+                _running = false;
+                return true;
+            }
+        }
+
+        Wake();
+        return true;
+    }
+
+    private void EnsureStarted() => Interlocked.Exchange(ref _unstarted, null)?.UnsafeStart();
 
     private void Wake()
     {
-        if (_wake is not null)
-        {
-            _wake.Set();
-        }
-        else
-        {
-            ThreadPool.UnsafeQueueUserWorkItem(static workQueue => workQueue.RunAll(), this, preferLocal: false);
-        }
+        EnsureStarted();
+        _wake.Set();
     }
 
     private void RunThread()
     {
         while (true)
         {
-            _wake!.WaitOne();
+            _wake.WaitOne();
             RunAll();
             lock (_gate)
             {
@@ -115,14 +140,19 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
                 }
             }
 
-            try
-            {
-                work();
-            }
-            catch (Exception e) when (OnUnhandled is { } report)
-            {
-                report(e);
-            }
+            Run(work);
+        }
+    }
+
+    private void Run(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (OnUnhandled is { } report)
+        {
+            report(e);
         }
     }
 }

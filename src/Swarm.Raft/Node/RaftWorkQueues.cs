@@ -45,13 +45,18 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
 
     /// <summary>
-    /// Creates the queues for a real program. The two queues that use the disk have their own threads. The others use the thread pool.
+    /// Creates queues with dedicated threads, so the member keeps running while the thread pool is blocked.
     /// An unexpected exception in these queues stops the member, and <see cref="IRaftObserver.Failed"/> receives it.
     /// </summary>
     /// <param name="id">The id of the member, for the names of the threads.</param>
     /// <returns>New work queues.</returns>
     public static RaftWorkQueues OfThreads(ulong id) =>
-        new(new RaftWorkQueue(), new RaftWorkQueue($"raft-{id:x}-log"), new RaftWorkQueue(), new RaftWorkQueue($"raft-{id:x}-snapshot"));
+        new(
+            new RaftWorkQueue($"raft-{id:x}-decide", isLazy: true),
+            new RaftWorkQueue($"raft-{id:x}-log"),
+            new RaftWorkQueue($"raft-{id:x}-apply", isLazy: true),
+            new RaftWorkQueue($"raft-{id:x}-snapshot")
+        );
 
     /// <summary>
     /// Closes all queues that implement <see cref="IAsyncDisposable"/>. The owner of the member closes the disk after this, so no work may

@@ -21,7 +21,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
     internal const int MaxBytes = 4096;
 
     private const uint Magic = 0x54464152; // "RAFT"
-    private const byte Version = 1;
+    private const byte Version = 2;
     private const char HistoryMark = '\n';
 
     internal byte[] Encode()

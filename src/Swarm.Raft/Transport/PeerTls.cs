@@ -17,30 +17,21 @@ internal static class PeerTls
     )
     {
         var stream = new SslStream(inner);
-        await stream.AuthenticateAsClientAsync(
-            new SslClientAuthenticationOptions
-            {
-                // A member proves that it belongs to the group. Its name and address do not matter.
-                TargetHost = "swarm-raft",
-                ClientCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
-                AllowTlsResume = false,
-                CertificateChainPolicy = CreatePolicy(authority),
-                RemoteCertificateValidationCallback = IsMember,
-            },
-            stop
-        );
+        await stream.AuthenticateAsClientAsync(CreateClientOptions(certificate, authority), stop);
         return stream;
     }
 
-    internal static async Task<Stream> AcceptAsync(
-        Stream inner,
-        X509Certificate2 certificate,
-        X509Certificate2 authority,
-        CancellationToken stop
-    )
+    internal static Stream Connect(Stream inner, X509Certificate2 certificate, X509Certificate2 authority)
     {
         var stream = new SslStream(inner);
-        await stream.AuthenticateAsServerAsync(
+        stream.AuthenticateAsClient(CreateClientOptions(certificate, authority));
+        return stream;
+    }
+
+    internal static Stream Accept(Stream inner, X509Certificate2 certificate, X509Certificate2 authority)
+    {
+        var stream = new SslStream(inner);
+        stream.AuthenticateAsServer(
             new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
@@ -48,11 +39,21 @@ internal static class PeerTls
                 ClientCertificateRequired = true,
                 CertificateChainPolicy = CreatePolicy(authority),
                 RemoteCertificateValidationCallback = IsMember,
-            },
-            stop
+            }
         );
         return stream;
     }
+
+    private static SslClientAuthenticationOptions CreateClientOptions(X509Certificate2 certificate, X509Certificate2 authority) =>
+        new()
+        {
+            // A member proves that it belongs to the group. Its name and address do not matter.
+            TargetHost = "swarm-raft",
+            ClientCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
+            AllowTlsResume = false,
+            CertificateChainPolicy = CreatePolicy(authority),
+            RemoteCertificateValidationCallback = IsMember,
+        };
 
     private static X509ChainPolicy CreatePolicy(X509Certificate2 authority) =>
         new()

@@ -12,7 +12,7 @@ namespace Swarm.Raft;
 /// A connection between two members. Each frame has a length (4 bytes, little-endian) and this number of bytes. The first frame is a
 /// <see cref="Hello"/>. The other member responds with an empty frame, or with the reason why it rejects the connection. Not thread-safe.
 /// </summary>
-internal sealed class TcpPeerConnection : IDisposable
+internal sealed partial class TcpPeerConnection : IDisposable
 {
     private const int FirstReadBytes = 64 * 1024;
     private const int MaxKeptBytes = 4 * 1024 * 1024;
@@ -58,27 +58,14 @@ internal sealed class TcpPeerConnection : IDisposable
             var connection = new TcpPeerConnection(socket, stream);
             connection.Write(hello.Encode());
             await connection.FlushAsync(stop);
-            byte[] response = await connection.ReadAsync(Hello.MaxBytes, stop);
-            return response.Length == 0
-                ? connection
-                : throw new IOException($"it rejected the connection: {Encoding.UTF8.GetString(response)}");
+            ThrowIfRejected(await connection.ReadAsync(Hello.MaxBytes, stop));
+            return connection;
         }
         catch
         {
             socket.Dispose();
             throw;
         }
-    }
-
-    /// <summary>Accepts a connection. The caller reads the hello and responds to it.</summary>
-    internal static async Task<TcpPeerConnection> AcceptAsync(TcpRaftTransportOptions options, Socket socket, CancellationToken stop)
-    {
-        Configure(socket, options.Timeout);
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
-        return new TcpPeerConnection(
-            socket,
-            options.Certificate is { } own ? await PeerTls.AcceptAsync(stream, own, options.Authority!, stop) : stream
-        );
     }
 
     /// <summary>Adds a frame to the output. <see cref="FlushAsync"/> sends it.</summary>
@@ -102,14 +89,7 @@ internal sealed class TcpPeerConnection : IDisposable
     {
         await _stream.WriteAsync(_output.WrittenMemory, stop);
         await _stream.FlushAsync(stop);
-        if (_output.Capacity > MaxKeptBytes)
-        {
-            _output = new ArrayBufferWriter<byte>();
-        }
-        else
-        {
-            _output.ResetWrittenCount();
-        }
+        ResetOutput();
     }
 
     /// <summary>Reads a frame. Its memory grows with the received data, so a large length alone allocates nothing.</summary>
@@ -117,14 +97,7 @@ internal sealed class TcpPeerConnection : IDisposable
     internal async Task<byte[]> ReadAsync(int max, CancellationToken stop)
     {
         await _input.ReadExactlyAsync(_length, stop);
-        uint length = BinaryPrimitives.ReadUInt32LittleEndian(_length);
-        if (length > max)
-        {
-            throw new FormatException(
-                $"A frame has {length} bytes, but only {max} are allowed here. Use the same options and the same version on all members."
-            );
-        }
-
+        uint length = DecodeLength(max);
         byte[] frame = length == 0 ? [] : new byte[Math.Min(length, FirstReadBytes)];
         int read = 0;
         while (read < length)
@@ -142,8 +115,39 @@ internal sealed class TcpPeerConnection : IDisposable
 
     public void Dispose()
     {
+        _closeOnStop.Dispose();
         _stream.Dispose();
         _socket.Dispose();
+    }
+
+    private static void ThrowIfRejected(byte[] response)
+    {
+        if (response.Length > 0)
+        {
+            throw new IOException($"it rejected the connection: {Encoding.UTF8.GetString(response)}");
+        }
+    }
+
+    private uint DecodeLength(int max)
+    {
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(_length);
+        return length <= max
+            ? length
+            : throw new FormatException(
+                $"A frame has {length} bytes, but only {max} are allowed here. Use the same options and the same version on all members."
+            );
+    }
+
+    private void ResetOutput()
+    {
+        if (_output.Capacity > MaxKeptBytes)
+        {
+            _output = new ArrayBufferWriter<byte>();
+        }
+        else
+        {
+            _output.ResetWrittenCount();
+        }
     }
 
     /// <summary>Closes the connection if the other machine disappears without a message.</summary>

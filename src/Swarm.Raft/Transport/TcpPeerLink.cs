@@ -4,85 +4,207 @@ using System.Threading.Channels;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Sends messages to one member, with a limited queue and one connection at a time. Messages that cannot be sent are dropped and reported
-/// to the node, which sends the important ones again.
+/// Sends messages to one member from a bounded queue, with a dedicated thread and one connection at a time. Undeliverable messages are
+/// dropped and reported to the node, which resends the important ones. Thread-safe.
 /// </summary>
 internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
 {
     private const int BatchBytes = 256 * 1024;
     private const int MaxQueued = 4096;
     private const int MaxDelays = 20;
-    private readonly Channel<RaftMessage> _queue = Channel.CreateBounded<RaftMessage>(
-        new BoundedChannelOptions(MaxQueued) { SingleReader = true }
-    );
-    private volatile bool _failed;
+    private const int MaxTimeoutFactor = 3;
+    private readonly Channel<RaftMessage> _queue = Channel.CreateBounded<RaftMessage>(MaxQueued);
+    private readonly object _signal = new();
 
-    /// <summary>Returns true if the last attempt to connect failed. Thread-safe.</summary>
+    // Guards the connection, and keeps messages in order between the queue and the socket.
+    private readonly Lock _sending = new();
+    private TcpPeerConnection? _connection;
+    private volatile bool _failed;
+    private volatile bool _isCompleted;
+
+    /// <summary>Gets whether the last connection attempt failed.</summary>
     internal bool HasFailed => _failed;
 
-    /// <summary>Adds a message to the queue. Never waits. Returns false if the queue is full or closed. Thread-safe.</summary>
-    internal bool TryAdd(in RaftMessage message) => _queue.Writer.TryWrite(message);
+    private bool HasMessages => _queue.Reader.Count > 0;
 
-    /// <summary>Sends the waiting messages, then ends <see cref="RunAsync"/>. Thread-safe.</summary>
-    internal void Complete() => _queue.Writer.TryComplete();
+    /// <summary>Queues a message for <see cref="Flush"/>. Returns false if the queue is full or closed.</summary>
+    internal bool TryAdd(in RaftMessage message) => !_isCompleted && _queue.Writer.TryWrite(message);
 
-    internal async Task RunAsync(CancellationToken stop)
+    /// <summary>Sends the queued messages without blocking. Small ones go out on the calling thread, to save a context switch.</summary>
+    internal void Flush()
     {
+        if (_sending.TryEnter())
+        {
+            try
+            {
+                SendSmallMessages();
+            }
+            catch (Exception e) when (TcpRaftTransport.IsConnectionError(e))
+            {
+                // The link's thread reconnects at the next message or ping.
+                _connection = null;
+            }
+            finally
+            {
+                _sending.Exit();
+            }
+        }
+
+        if (HasMessages)
+        {
+            Wake();
+        }
+    }
+
+    /// <summary>Makes <see cref="Run"/> return once the queued messages are sent.</summary>
+    internal void Complete()
+    {
+        _isCompleted = true;
+        Wake();
+    }
+
+    internal void Run(CancellationToken stop)
+    {
+        using CancellationTokenRegistration stopping = stop.Register(Complete);
         int failures = 0;
-        while (await _queue.Reader.WaitToReadAsync(stop))
+
+        // A failed link retries even with nothing to send. Otherwise, it would report a recovered member as unreachable forever.
+        while (Wait(_failed ? TimeSpan.Zero : Timeout.InfiniteTimeSpan) && !stop.IsCancellationRequested)
         {
             bool isOpen = false;
             try
             {
-                using TcpPeerConnection connection = await owner.OpenAsync(id, ConnectionKind.Messages, stop);
+                long started = TimeProvider.System.GetTimestamp();
+                TimeSpan timeout = owner.MaxSilence * Math.Min(failures + 1, MaxTimeoutFactor);
+                using TcpPeerConnection connection = owner.Connect(id, ConnectionKind.Messages, timeout, stop);
                 isOpen = true;
                 _failed = false;
                 failures = 0;
-                await SendAllAsync(connection, stop);
+
+                // The handshake time allows for the latency of a slow link.
+                connection.ExpectReceipts(owner.MaxSilence + TimeProvider.System.GetElapsedTime(started));
+                SendAll(connection);
+
+                // Closing with unread receipts resets the connection, so give the last messages time to arrive.
+                stop.WaitHandle.WaitOne(TcpPeerConnection.PingInterval);
             }
-            catch (Exception e) when (TcpRaftTransport.IsConnectionError(e) && !stop.IsCancellationRequested)
+            catch (Exception e)
             {
+                // Any error is retried: if this thread exited, the member would be cut off for good.
+                stop.ThrowIfCancellationRequested();
                 while (_queue.Reader.TryRead(out _))
                 {
                     // These messages are lost.
                 }
 
                 owner.Node.ReportUnreachable(id);
-                if (!isOpen && !_failed)
+                if (!_failed && !(isOpen && TcpRaftTransport.IsConnectionError(e)))
                 {
-                    // Report only the first of several failures in a row. A connection that ends is replaced, so it is not reported.
+                    // Report only the first of consecutive failures. A dropped connection is simply replaced.
                     _failed = true;
                     owner.Report($"Member {id} cannot be reached: {e.Message}");
                 }
 
                 failures = Math.Min(failures + 1, MaxDelays);
-                await Task.Delay(failures * TcpRaftTransport.RetryDelay, TimeProvider.System, stop);
+                stop.WaitHandle.WaitOne(failures * TcpRaftTransport.RetryDelay);
             }
         }
     }
 
-    private async Task SendAllAsync(TcpPeerConnection connection, CancellationToken stop)
+    private void Wake()
     {
-        while (await _queue.Reader.WaitToReadAsync(stop))
+        lock (_signal)
         {
-            // Send the waiting messages together.
-            while (connection.Waiting < BatchBytes && _queue.Reader.TryRead(out RaftMessage message))
-            {
-                long size = RaftMessageCodec.GetSize(message);
-                if (size > owner.Options.MaxMessageBytes)
-                {
-                    owner.Report(
-                        $"A message of {size} bytes for member {id} was dropped. Propose smaller entries, or increase "
-                            + $"{nameof(TcpRaftTransportOptions)}.{nameof(TcpRaftTransportOptions.MaxMessageBytes)} on all members."
-                    );
-                    owner.Node.ReportUnreachable(id);
-                    continue;
-                }
+            Monitor.Pulse(_signal);
+        }
+    }
 
-                connection.Write(message);
+    /// <summary>Waits for a message or the timeout. Returns false once the link is completed and drained.</summary>
+    private bool Wait(TimeSpan timeout)
+    {
+        lock (_signal)
+        {
+            if (!HasMessages && !_isCompleted)
+            {
+                Monitor.Wait(_signal, timeout);
             }
 
-            await connection.FlushAsync(stop);
+            return !_isCompleted || HasMessages;
         }
+    }
+
+    private void SendSmallMessages()
+    {
+        if (_connection is not { } connection || !IsNextSmall(connection) || !connection.IsWritable)
+        {
+            return;
+        }
+
+        while (IsNextSmall(connection) && _queue.Reader.TryRead(out RaftMessage message))
+        {
+            connection.Write(message);
+        }
+
+        connection.FlushSmall();
+    }
+
+    private bool IsNextSmall(TcpPeerConnection connection) =>
+        _queue.Reader.TryPeek(out RaftMessage next)
+        && connection.Waiting + RaftMessageCodec.GetSize(next) <= TcpPeerConnection.SmallWriteBytes;
+
+    private void SendAll(TcpPeerConnection connection)
+    {
+        lock (_sending)
+        {
+            _connection = connection;
+        }
+
+        while (Wait(TcpPeerConnection.PingInterval))
+        {
+            lock (_sending)
+            {
+                if (_connection is null)
+                {
+                    throw new IOException("the connection was lost");
+                }
+
+                // If this batch fails halfway, no other thread may write after it.
+                _connection = null;
+                SendBatch(connection);
+                _connection = connection;
+            }
+        }
+
+        lock (_sending)
+        {
+            _connection = null;
+        }
+    }
+
+    private void SendBatch(TcpPeerConnection connection)
+    {
+        while (connection.Waiting < BatchBytes && _queue.Reader.TryRead(out RaftMessage message))
+        {
+            long size = RaftMessageCodec.GetSize(message);
+            if (size > owner.Options.MaxMessageBytes)
+            {
+                owner.Report(
+                    $"A message of {size} bytes for member {id} was dropped. Propose smaller entries, or increase "
+                        + $"{nameof(TcpRaftTransportOptions)}.{nameof(TcpRaftTransportOptions.MaxMessageBytes)} on all members."
+                );
+                owner.Node.ReportUnreachable(id);
+                continue;
+            }
+
+            connection.Write(message);
+        }
+
+        if (connection.Waiting == 0)
+        {
+            // A ping.
+            connection.Write([]);
+        }
+
+        connection.Flush();
     }
 }

@@ -9,59 +9,50 @@ namespace Swarm.Raft;
 public sealed partial class TcpRaftTransport
 {
     private readonly Dictionary<ulong, string> _rejections = [];
-    private Socket? _listener;
     private int _connections;
 
-    private void Listen()
+    private void StartAccepting(Socket listener)
     {
-        if (Options.Listen is not { } address || _listener is not null)
+        if (!TryStartThread("accept", stop => Accept(listener, stop)))
         {
-            return;
+            listener.Dispose();
         }
-
-        Socket? socket = null;
-        try
-        {
-            IPEndPoint local = MemberAddress.ParseLocal(address);
-            socket = new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(local);
-            socket.Listen();
-        }
-        catch (SocketException e)
-        {
-            socket?.Dispose();
-            throw new IOException($"Cannot listen on {address} for other members of the group '{Options.Group}': {e.Message}", e);
-        }
-
-        _listener = socket;
-        _ = RunAsync(stop => AcceptAsync(socket, stop));
     }
 
-    private async Task AcceptAsync(Socket listener, CancellationToken stop)
+    /// <summary>Accepts connections until the listener is closed.</summary>
+    private void Accept(Socket listener, CancellationToken stop)
     {
+        using CancellationTokenRegistration stopping = stop.Register(listener.Dispose);
         while (true)
         {
             try
             {
-                Socket caller = await listener.AcceptAsync(stop);
-                if (Interlocked.Increment(ref _connections) <= MaxConnections)
+                Socket caller = listener.Accept();
+                bool hasRoom = Interlocked.Increment(ref _connections) <= MaxConnections;
+                if (!hasRoom || !TryStartOnThread("receive", token => ServeAsync(caller, token)))
                 {
-                    _ = RunAsync(stop => ServeAsync(caller, stop));
-                    continue;
+                    Interlocked.Decrement(ref _connections);
+                    caller.Dispose();
                 }
-
-                Interlocked.Decrement(ref _connections);
-                caller.Dispose();
+            }
+            catch (ObjectDisposedException)
+            {
+                return;
             }
             catch (SocketException e)
             {
-                // For example, the process has too many open files. Other connections may close soon.
-                Report($"Cannot accept a connection from another member: {e.Message}");
-                await Task.Delay(RetryDelay, TimeProvider.System, stop);
+                if (e.SocketErrorCode is not (SocketError.Interrupted or SocketError.OperationAborted) && !Volatile.Read(ref _disposed))
+                {
+                    // For example, the process has too many open files. Other connections may close soon.
+                    Report($"Cannot accept a connection from another member: {e.Message}");
+                }
+
+                stop.WaitHandle.WaitOne(RetryDelay);
             }
         }
     }
 
+    /// <summary>Starts on a dedicated thread. Only snapshot and report connections leave it, after the handshake.</summary>
     private async Task ServeAsync(Socket caller, CancellationToken stop)
     {
         string from = "An unknown program";
@@ -72,13 +63,16 @@ public sealed partial class TcpRaftTransport
             from = $"A program at {address}";
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
             limit.CancelAfter(Options.Timeout);
-            using TcpPeerConnection connection = await TcpPeerConnection.AcceptAsync(Options, caller, limit.Token);
-            var hello = Hello.Decode(await connection.ReadAsync(Hello.MaxBytes, limit.Token));
+            using CancellationTokenRegistration closing = limit.Token.Register(caller.Dispose);
+            using TcpPeerConnection connection = TcpPeerConnection.Accept(Options, caller);
+            var hello = Hello.Decode(connection.Read(Hello.MaxBytes));
             from = $"Member {hello.From} at {address}";
             string? rejection = GetRejection(hello);
             connection.Write(Encoding.UTF8.GetBytes(rejection ?? ""));
-            await connection.FlushAsync(limit.Token);
-            bool isNews = NoteRejection(hello.From, rejection);
+            connection.Flush();
+
+            // A rejected member can still ask for reports. That must not cause its rejection to be logged again.
+            bool isNews = (rejection is not null || hello.Kind != ConnectionKind.Reports) && NoteRejection(hello.From, rejection);
             if (rejection is null)
             {
                 accepted = hello;
@@ -108,7 +102,7 @@ public sealed partial class TcpRaftTransport
 
         if (accepted is { Kind: ConnectionKind.Messages, From: var id } && !stop.IsCancellationRequested)
         {
-            await CheckLeaderAsync(id, stop);
+            CheckLeader(id, stop);
         }
     }
 
@@ -119,14 +113,20 @@ public sealed partial class TcpRaftTransport
             return $"this is a member of the group '{Options.Group}', not of '{hello.Group}'";
         }
 
-        if (hello.Kind == ConnectionKind.Reports)
-        {
-            return _onReport is null ? "this member does not support reports" : null;
-        }
-
         if (hello.Address.Length > 0)
         {
             _ = MemberAddress.Parse(hello.Address);
+        }
+
+        if (hello.Kind == ConnectionKind.Reports)
+        {
+            // Anyone may ask for a report, but only a running member of this history can announce a new address that way.
+            if (hello.History != 0 && hello.History == Options.History && hello.From != Options.Id && !_addresses().IsRemoved(hello.From))
+            {
+                NoteAddress(hello);
+            }
+
+            return _onReport is null ? "this member does not support reports" : null;
         }
 
         if (Volatile.Read(ref _node) is null)
@@ -194,15 +194,19 @@ public sealed partial class TcpRaftTransport
                 await ReceiveSnapshotAsync(connection, stop);
                 break;
             case ConnectionKind.Requests:
-                await RespondAsync(connection, Options.OnRequest, stop);
+                ServeRequests(connection, stop);
                 break;
             case ConnectionKind.Reports:
                 await RespondAsync(connection, _onReport, stop);
                 break;
             default:
+                connection.SendReceipts();
                 while (true)
                 {
-                    Node.Receive(RaftMessageCodec.Decode(await connection.ReadAsync(Options.MaxMessageBytes, stop)));
+                    if (connection.Read(Options.MaxMessageBytes) is { Length: > 0 } frame)
+                    {
+                        Node.Receive(RaftMessageCodec.Decode(frame));
+                    }
                 }
         }
     }
@@ -211,7 +215,7 @@ public sealed partial class TcpRaftTransport
     /// Handles the end of a connection. If this member was the leader and its port is closed, its process has ended. Then the group does
     /// not have to wait for the election timeout.
     /// </summary>
-    private async Task CheckLeaderAsync(ulong id, CancellationToken stop)
+    private void CheckLeader(ulong id, CancellationToken stop)
     {
         if (id != Node.Leader)
         {
@@ -220,7 +224,7 @@ public sealed partial class TcpRaftTransport
 
         try
         {
-            using TcpPeerConnection connection = await OpenAsync(id, ConnectionKind.Requests, stop);
+            using TcpPeerConnection connection = Connect(id, ConnectionKind.Requests, MaxSilence, stop);
         }
         catch (IOException e) when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
         {

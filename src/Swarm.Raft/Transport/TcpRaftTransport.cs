@@ -46,6 +46,9 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 
     internal TcpRaftTransportOptions Options { get; private set; }
 
+    /// <summary>Gets how long a message connection may be unresponsive before it is replaced.</summary>
+    internal TimeSpan MaxSilence => TimeSpan.FromSeconds(Math.Max(1, Node.ElectionTimeout.TotalSeconds));
+
     internal RaftNode Node =>
         Volatile.Read(ref _node) ?? throw new InvalidOperationException("Call TcpRaftTransport.Start before RaftNode.Start.");
 
@@ -63,6 +66,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
             throw new InvalidOperationException("The transport was already started. Create a new transport for each start.");
         }
 
+        node.Inbox.AllowsInlining = true;
         Volatile.Write(ref _node, node);
         Listen();
     }
@@ -70,13 +74,21 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     /// <inheritdoc/>
     public void Send(ReadOnlySpan<RaftMessage> messages)
     {
+        TcpPeerLink? previous = null;
         foreach (ref readonly RaftMessage message in messages)
         {
             if (GetLink(message.To, message.Type == MessageType.MsgApp) is not { } link || !link.TryAdd(message))
             {
                 Node.ReportUnreachable(message.To);
             }
+            else if (link != previous)
+            {
+                previous?.Flush();
+                previous = link;
+            }
         }
+
+        previous?.Flush();
     }
 
     /// <summary>
@@ -123,8 +135,9 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
             _disposed = true;
         }
 
-        await _stop.CancelAsync();
+        // Close the port first: followers probe it as soon as their connections drop.
         _listener?.Dispose();
+        await _stop.CancelAsync();
         Exit();
         await _idle.Task;
         CloseIdleConnections();
@@ -163,6 +176,22 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
+    /// <summary>Opens a connection to a member without the thread pool. The token also closes the open connection.</summary>
+    /// <exception cref="IOException">The member is unreachable, or rejected the connection.</exception>
+    internal TcpPeerConnection Connect(ulong id, ConnectionKind kind, TimeSpan timeout, CancellationToken stop)
+    {
+        string address = FindAddress(id) ?? throw new IOException($"the address of member {id} is unknown");
+        try
+        {
+            var hello = new Hello(kind, Options.Group, Options.History, Options.Id, id, Options.AdvertisedAddress ?? "");
+            return TcpPeerConnection.Open(Options, address, hello, timeout < Options.Timeout ? timeout : Options.Timeout, stop);
+        }
+        catch (Exception e) when (IsConnectionError(e))
+        {
+            throw new IOException($"{address}: {e.Message}", e);
+        }
+    }
+
     /// <summary>Returns whether an exception is caused by the network or by the other side.</summary>
     internal static bool IsConnectionError(Exception error) =>
         error
@@ -197,25 +226,76 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
             _links.Add((id, entries), link);
         }
 
-        _ = RunAsync(link.RunAsync);
-        return link;
+        if (TryStartThread("send", link.Run))
+        {
+            return link;
+        }
+
+        lock (_gate)
+        {
+            _links.Remove((id, entries));
+            return null;
+        }
+    }
+
+    /// <summary>Runs blocking work on a dedicated thread. <see cref="DisposeAsync"/> cancels it and waits for it.</summary>
+    private bool TryStartThread(string name, Action<CancellationToken> work) =>
+        TryStartOnThread(name, stop =>
+        {
+            work(stop);
+            return Task.CompletedTask;
+        });
+
+    /// <summary>Like <see cref="TryStartThread"/>, but the work leaves the thread at its first incomplete await.</summary>
+    private bool TryStartOnThread(string name, Func<CancellationToken, Task> work)
+    {
+        if (!TryEnter())
+        {
+            return false;
+        }
+
+        try
+        {
+#pragma warning disable RS0030 // Raft messages must not wait for the thread pool.
+            new Thread(() => _ = RunAndExitAsync(work)) { IsBackground = true, Name = $"raft-{Options.Id:x}-{name}" }.UnsafeStart();
+#pragma warning restore RS0030
+            return true;
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            Exit();
+            Report("Cannot start a thread for a connection between members. Raise the process's thread or memory limit.");
+            return false;
+        }
     }
 
     /// <summary>Runs work in the background. <see cref="DisposeAsync"/> cancels it and waits for it.</summary>
     private async Task RunAsync(Func<CancellationToken, Task> work)
     {
+        if (TryEnter())
+        {
+            // The caller is a work queue of the member, and must not wait.
+            await Task.Yield();
+            await RunAndExitAsync(work);
+        }
+    }
+
+    private bool TryEnter()
+    {
         lock (_gate)
         {
             if (_disposed)
             {
-                return;
+                return false;
             }
 
             _running++;
+            return true;
         }
+    }
 
-        // The caller is a work queue of the member, and must not wait.
-        await Task.Yield();
+    private async Task RunAndExitAsync(Func<CancellationToken, Task> work)
+    {
         try
         {
             await work(_stop.Token);
