@@ -14,6 +14,9 @@ if (args is ["host", var name, .. var settings])
         "orleans" => new OrleansPeer(int.Parse(settings[0]), int.Parse(settings[1])),
         "akka" => new AkkaPeer(int.Parse(settings[0]), int.Parse(settings[1])),
         "signalr-redis" or "signalr-swarm" => new BackplaneHost(settings),
+        "raft-swarm" => new SwarmRaftHost(settings[0], int.Parse(settings[1]), settings[2..]),
+        "dotnext-shared" => new DotNextPeer(settings[0], int.Parse(settings[1]), settings[2..], usesPrivateMemory: false),
+        "dotnext-private" => new DotNextPeer(settings[0], int.Parse(settings[1]), settings[2..], usesPrivateMemory: true),
         _ => throw new ArgumentException($"unknown peer '{name}'"),
     };
     await host.RunAsync();
@@ -35,6 +38,11 @@ if (args is ["small-jobs", var library, var folder, var port])
 if (args is ["footprint"])
 {
     return await ProcessRun.RunAsync(FootprintScenario.RunAsync);
+}
+
+if (args is ["raft"])
+{
+    return await ProcessRun.RunAsync(RaftScenario.RunAsync);
 }
 
 string[] all = ["wolverine", "wolverine-quorum", "hangfire", "orleans", "akka"];

@@ -16,6 +16,7 @@
 #   footprint                 a jobs-only web application on Swarm, Hangfire with SQLite, and Orleans: startup, memory and idle CPU time
 #   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
 #                             server
+#   raft-peers                writes and linearizable reads on RaftGroup and DotNext, three processes each (about 3 minutes)
 #   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time
 #   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on native swarmd, on swarmd with the JIT, and on SwarmKit's
 #                             swarmd if you pass its path
@@ -144,6 +145,12 @@ bench_footprint() {
   build_with_dotnet benchmarks/Peers
   calibrate 1
   exec artifacts/bin/Peers/release/Peers footprint
+}
+
+bench_raft_peers() {
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  exec artifacts/bin/Peers/release/Peers raft
 }
 
 bench_backplanes() {

@@ -79,13 +79,21 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
             return [];
         }
 
+        // An answer from a voter's last known address doesn't count if it came from another member that moved there.
+        bool HasHostAnswered(ReportedMember voter) =>
+            reports.Values.Any(r => r.ConfiguredId == voter.Id)
+            || (
+                reports.TryGetValue(voter.Address, out MemberReport? answer)
+                && !newest.Members.Any(m => (m.Id == answer.Record.Id || m.Id == answer.ConfiguredId) && m.Address != voter.Address)
+            );
+
         ulong[] lost =
         [
             // Another program can have the earlier address of a voter that moved. And a first member may not have started yet.
             .. newest
                 .Members.Where(m =>
                     m.CanVote
-                    && reports.ContainsKey(m.Address)
+                    && HasHostAnswered(m)
                     && !reports.Values.Any(r => r.Record.Id == m.Id || newest.Record.IsFirst(m.Id, r.Record.Directory))
                 )
                 .Select(static m => m.Id),

@@ -134,6 +134,21 @@ internal sealed class MemberStart
     /// <summary>Returns whether a member received this id because it had lost its directory.</summary>
     internal static bool IsReplacement(ulong id) => id >= MinNumber;
 
+    /// <summary>Returns the ids that a host used before it lost its directory, and that the group has yet to remove.</summary>
+    internal static ulong[] FindPredecessors(ReplaceRequest request, IReadOnlyDictionary<ulong, string> addresses, ConfState members)
+    {
+        // An earlier replacement id can only be recognized by its address, but hosts can swap addresses. A host has one vote, so if that
+        // vote is accounted for, another voter at the same address is a different host.
+        bool hasVote = members.IsVoter(request.Id) || members.IsVoter(request.ConfiguredId);
+        bool CanBeSameHost(ulong id) => !hasVote || (IsReplacement(id) && !members.IsVoter(id));
+        return
+        [
+            .. addresses
+                .Where(m => m.Key != request.Id && (m.Key == request.ConfiguredId || (m.Value == request.Address && CanBeSameHost(m.Key))))
+                .Select(static m => m.Key),
+        ];
+    }
+
     private void Follow(MemberReport member)
     {
         DirectoryRecord other = member.Record;

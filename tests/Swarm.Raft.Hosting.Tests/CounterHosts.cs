@@ -64,6 +64,16 @@ internal sealed class CounterHosts : IAsyncDisposable
     /// <summary>Gives a stopped member another address.</summary>
     public void Move(ulong id) => _addresses.Remove(id);
 
+    public void MoveTo(ulong id, string address) => _addresses[id] = address;
+
+    /// <summary>Swaps the addresses of two stopped members.</summary>
+    public void Swap(ulong first, ulong second)
+    {
+        string address = AddressOf(first);
+        MoveTo(first, AddressOf(second));
+        MoveTo(second, address);
+    }
+
     public static async Task<CounterHosts> StartAsync(params ulong[] members)
     {
         var hosts = new CounterHosts();

@@ -32,13 +32,4 @@ internal static class MemberAddress
 
         throw new FormatException($"'{text}' is not an address with a port. Use an address such as 10.0.0.1:7001 or host:7001.");
     }
-
-    /// <summary>Returns the address on which this machine must listen. Looks up a host name.</summary>
-    /// <exception cref="System.Net.Sockets.SocketException">The host name is unknown.</exception>
-    internal static IPEndPoint ParseLocal(string text) =>
-        Parse(text) switch
-        {
-            DnsEndPoint name => new IPEndPoint(Dns.GetHostAddresses(name.Host)[0], name.Port),
-            EndPoint address => (IPEndPoint)address,
-        };
 }

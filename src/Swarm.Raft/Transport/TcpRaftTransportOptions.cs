@@ -15,10 +15,9 @@ public sealed record TcpRaftTransportOptions
     public required ulong Id { get; init; }
 
     /// <summary>
-    /// Gets the address and the port on which this member listens, such as <c>10.0.0.1:7001</c>. <c>0.0.0.0:7001</c> listens on all
-    /// addresses; then <see cref="Address"/> is required. For a host name, this member listens on the first IP address that
-    /// this machine finds for the name. Null by default: this member does not listen. This is enough for a group with one
-    /// member.
+    /// Gets the address and port to listen on, such as <c>10.0.0.1:7001</c>. <c>0.0.0.0:7001</c> listens on all interfaces and requires
+    /// <see cref="Address"/>. For a host name, the transport waits in the background until the name resolves to a local IP address, listens
+    /// on that address only, and checks for changes every 5 s. Null by default, which opens no port and suits a single-member group.
     /// </summary>
     public string? Listen { get; init; }
 
@@ -53,8 +52,8 @@ public sealed record TcpRaftTransportOptions
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets the function that responds to the requests of other members. It runs on any thread, several times in parallel. Its token is
-    /// cancelled when this transport stops. Null by default: requests are rejected.
+    /// Gets the handler for requests from other members. Each connection calls it on a dedicated thread, so calls run in parallel and may
+    /// block. Its token is canceled when this transport stops. Null by default: requests are rejected.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? OnRequest { get; init; }
 
@@ -71,6 +70,9 @@ public sealed record TcpRaftTransportOptions
 
     /// <summary>Gets the id of the history to which the log belongs; 0 if the group has none.</summary>
     internal ulong History { get; init; }
+
+    /// <summary>Gets the resolver for the host name in <see cref="Listen"/>.</summary>
+    internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is not valid. The message contains its name.</exception>
