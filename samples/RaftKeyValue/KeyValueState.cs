@@ -1,67 +1,68 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
 using Swarm.Raft;
 
 namespace RaftKeyValue;
 
-/// <summary>
-/// The replicated state: the keys with their values, and the addresses of the members. Only log entries change it, so it is the same on
-/// every member after the same entry. The tables are immutable. So reads from any thread and snapshots need no lock and no copy.
-/// </summary>
-internal sealed class KeyValueState(Action membersChanged) : IRaftStateMachine
+internal enum Operation
 {
-    private volatile KeyValueTables _tables = KeyValueTables.Empty;
+    Put,
+    Delete,
+    Increment,
+}
 
-    /// <summary>Gets the keys and values. For a linearizable read, call <see cref="RaftNode.ReadBarrierAsync"/> first.</summary>
-    public ImmutableSortedDictionary<string, byte[]> Pairs => _tables.Pairs;
+internal sealed record Command(Operation Operation, string Key, string Value);
 
-    /// <summary>Gets the addresses of the members, and the ids of removed members.</summary>
-    public RaftAddresses Addresses => _tables.Members;
+internal sealed record Reply(int Status, string Text);
 
-    /// <inheritdoc/>
-    public object? Apply(in LogEntry entry)
+/// <summary>The replicated state. Every member applies the same commands in the same order.</summary>
+internal sealed class KeyValueState : RaftStateMachine<Command, Reply>
+{
+    private ImmutableDictionary<string, string> _pairs = ImmutableDictionary<string, string>.Empty;
+
+    public string? Find(string key) => _pairs.GetValueOrDefault(key);
+
+    protected override Reply Apply(Command command)
     {
-        // A leader starts its term with an entry without data.
-        if (entry.Type != EntryType.Normal || entry.Data.IsEmpty)
+        string? previous = Find(command.Key);
+        switch (command.Operation)
         {
-            return null;
-        }
-
-        var command = Command.Decode(entry.Data);
-        bool was = _tables.Pairs.ContainsKey(command.Key);
-        _tables = _tables with
-        {
-            Pairs = command.Value is { } value ? _tables.Pairs.SetItem(command.Key, value) : _tables.Pairs.Remove(command.Key),
-        };
-
-        // The result for the caller who proposed the entry: true if the key existed before.
-        return was;
-    }
-
-    /// <inheritdoc/>
-    public void MembersChanged(in LogEntry entry, ConfState members)
-    {
-        _tables = _tables with { Members = _tables.Members.Apply(entry, members) };
-        membersChanged();
-    }
-
-    /// <inheritdoc/>
-    public void Snapshot(Action<IRaftSnapshotSource> captured) => captured(new View(_tables));
-
-    /// <inheritdoc/>
-    public void Restore(SnapshotMetadata snapshot, Stream content)
-    {
-        _tables = KeyValueTables.Read(content);
-        Console.WriteLine($"state restored from a snapshot up to entry {snapshot.Index}");
-    }
-
-    private sealed class View(KeyValueTables tables) : IRaftSnapshotSource
-    {
-        public void WriteTo(Stream content, CancellationToken cancellationToken) => tables.Write(content, cancellationToken);
-
-        public void Dispose()
-        {
-            // There is nothing to release.
+            case Operation.Put:
+                _pairs = _pairs.SetItem(command.Key, command.Value);
+                return previous is null ? new Reply(201, "created") : new Reply(200, "replaced");
+            case Operation.Delete:
+                _pairs = _pairs.Remove(command.Key);
+                return previous is null ? new Reply(404, $"there is no key '{command.Key}'") : new Reply(200, "deleted");
+            case Operation.Increment when Add(previous ?? "0", command.Value) is { } sum:
+                _pairs = _pairs.SetItem(command.Key, sum);
+                return new Reply(200, sum);
+            default:
+                // Report a bad command in the result. An exception would stop every member.
+                return new Reply(409, "the value, the increment and their sum must be 64-bit integers");
         }
     }
+
+    protected override Action<Stream> CaptureSnapshot()
+    {
+        // The dictionary is immutable, so this version can be streamed to disk while writes continue.
+        ImmutableDictionary<string, string> pairs = _pairs;
+        return output => JsonSerializer.Serialize(output, pairs);
+    }
+
+    protected override void WriteSnapshot(Stream output) => CaptureSnapshot().Invoke(output);
+
+    protected override void ReadSnapshot(Stream input)
+    {
+        _pairs = JsonSerializer.Deserialize<ImmutableDictionary<string, string>>(input)!;
+        Console.WriteLine($"Restored {_pairs.Count} keys from a snapshot.");
+    }
+
+    private static string? Add(string left, string right) =>
+        long.TryParse(left, CultureInfo.InvariantCulture, out long a)
+        && long.TryParse(right, CultureInfo.InvariantCulture, out long b)
+        && (b < 0 ? a >= long.MinValue - b : a <= long.MaxValue - b)
+            ? (a + b).ToString(CultureInfo.InvariantCulture)
+            : null;
 }

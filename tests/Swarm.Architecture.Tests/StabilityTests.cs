@@ -14,7 +14,7 @@ public sealed class StabilityTests
     public static TheoryData<string, string> Samples =>
         new()
         {
-            { "Swarm.Raft", "RaftKeyValue" },
+            { "Swarm.Raft.Hosting", "RaftKeyValue" },
             { "Swarm.Store", "StoreController" },
             { "Swarm.Scheduler", "Placement" },
             { "Swarm.Networking", "Balancer" },

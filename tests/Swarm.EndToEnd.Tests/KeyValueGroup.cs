@@ -3,27 +3,42 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Swarm.Managers.Tests;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs members of the sample RaftKeyValue as processes, and sends requests to them.</summary>
+/// <summary>Runs up to four members of the RaftKeyValue sample as processes, and sends requests to them.</summary>
 internal sealed class KeyValueGroup : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("raft-kv-").FullName;
-
-    // Long enough for a busy machine. A request to a paused member gets no response, so the limit must also end it.
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(30) };
-    private readonly List<int> _ports = [];
+    private readonly int[] _ports = [.. Enumerable.Range(0, 8).Select(static _ => ProcessCluster.FreePort())];
+    private readonly MachineNetwork? _network;
+    private readonly HttpClient _http;
     private readonly SortedDictionary<int, NodeProcess> _members = [];
     private readonly List<NodeProcess> _ended = [];
 
+    /// <summary>Creates a group on loopback, or on a network where member N runs on machine N - 1.</summary>
+    public KeyValueGroup(MachineNetwork? network = null)
+    {
+        _network = network;
+
+        // Long enough for a busy machine, but a request to a paused member must time out eventually.
+        _http = new(new SocketsHttpHandler { UseProxy = false, ConnectCallback = network is null ? null : ConnectAsync })
+        {
+            Timeout = TimeSpan.FromSeconds(30),
+        };
+    }
+
+    public string Output => string.Join('\n', _members.Select(static member => $"-- member {member.Key}\n{member.Value.Output}"));
+
     public NodeProcess this[int id] => _members[id];
 
-    public string Peers(int count) => string.Join(',', Enumerable.Range(1, count).Select(i => $"{i}={RaftAddress(i)}"));
+    /// <summary>Gets the other two members of a group of three.</summary>
+    public static int[] Others(int id) => [.. Enumerable.Range(1, 3).Where(other => other != id)];
 
-    public string RaftAddress(int id) => $"127.0.0.1:{Port((2 * id) - 2)}";
+    public string RaftAddress(int id) => $"{(_network is null ? "127.0.0.1" : MachineNetwork.Address(id - 1))}:{_ports[(2 * id) - 2]}";
 
-    public string HttpAddress(int id) => $"127.0.0.1:{Port((2 * id) - 1)}";
+    public string HttpAddress(int id) => $"127.0.0.1:{HttpPort(id)}";
 
     public string Data(int id) => Path.Combine(_home, id.ToString(CultureInfo.InvariantCulture));
 
@@ -35,27 +50,27 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             _ended.Add(before);
         }
 
-        string[] args =
-        [
-            "--id",
-            $"{id}",
-            "--peers",
-            Peers(peers),
-            "--data",
-            Data(id),
-            "--http",
-            HttpAddress(id),
-            "--snapshot-entries",
-            "50",
-        ];
-        string[] first = Directory.Exists(Data(id)) || more.Length > 0 ? [] : ["--new"];
-        _members[id] = NodeProcess.StartProgram(Tool.Path("RaftKeyValue"), [], [.. args, .. first, .. more]);
+        string program = Tool.Path("RaftKeyValue");
+        string[] command = _network is null ? [program] : ["nsenter", .. _network.On(id - 1), program];
+        File.Delete(UnixSocket(HttpPort(id)));
+        _members[id] = NodeProcess.StartProgram(command[0], [], [.. command[1..], .. Arguments(id, peers), .. more]);
     }
 
+    /// <summary>Gets a member's command line. Arguments appended to it override these.</summary>
+    public string[] Arguments(int id, int peers) =>
+        [
+            _network is null ? $"--urls=http://{HttpAddress(id)}" : $"--urls=http://unix:{UnixSocket(HttpPort(id))}",
+            $"--Raft:Id={id}",
+            $"--Raft:Directory={Data(id)}",
+            "--Raft:Node:SnapshotEntries=50",
+            "--Raft:Node:KeepEntries=5",
+            .. Enumerable.Range(1, peers).Select(peer => $"--Raft:Members:{peer}={RaftAddress(peer)}"),
+        ];
+
     /// <summary>Starts three members and waits for a leader.</summary>
-    public static async Task<(KeyValueGroup Group, int Leader)> OfThreeAsync()
+    public static async Task<(KeyValueGroup Group, int Leader)> OfThreeAsync(MachineNetwork? network = null)
     {
-        var group = new KeyValueGroup();
+        var group = new KeyValueGroup(network);
         for (int id = 1; id <= 3; id++)
         {
             group.Start(id, 3);
@@ -85,7 +100,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         return leader;
     }
 
-    /// <summary>Writes a value. Repeats the write until the group acknowledges it.</summary>
+    /// <summary>Writes a value. Retries the write until the group acknowledges it.</summary>
     public Task PutAsync(int id, string key, string value) =>
         Eventually.TrueAsync($"member {id} acknowledges the write of {key}", () => TryPutAsync(id, key, value), StateAsync);
 
@@ -94,7 +109,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
     {
         try
         {
-            (HttpStatusCode status, _) = await SendAsync(HttpMethod.Put, id, $"kv/{key}", value, cancellationToken);
+            (HttpStatusCode status, _) = await SendAsync(HttpMethod.Put, id, $"kv/{key}", value, cancellationToken: cancellationToken);
             return status is HttpStatusCode.OK or HttpStatusCode.Created;
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
@@ -103,15 +118,16 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads a value. Repeats the request while the member is unavailable.</summary>
+    /// <summary>Reads a value. Retries the request while the member is unavailable.</summary>
     public async Task<string> GetAsync(int id, string key) => (await SendUntilAvailableAsync(HttpMethod.Get, id, $"kv/{key}")).Body;
 
-    /// <summary>Sends a request. Repeats it while the member is unavailable, for example because it knows no leader.</summary>
+    /// <summary>Sends a request. Retries it while the member is unavailable, for example because it knows no leader.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendUntilAvailableAsync(
         HttpMethod method,
         int id,
         string path,
-        string? body = null
+        string? body = null,
+        string? idempotencyKey = null
     )
     {
         (HttpStatusCode Status, string Body) answer = default;
@@ -121,7 +137,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             {
                 try
                 {
-                    answer = await SendAsync(method, id, path, body);
+                    answer = await SendAsync(method, id, path, body, idempotencyKey);
                     return answer.Status != HttpStatusCode.ServiceUnavailable;
                 }
                 catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
@@ -139,11 +155,17 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         int id,
         string path,
         string? body = null,
+        string? idempotencyKey = null,
         CancellationToken cancellationToken = default
     )
     {
         using var request = new HttpRequestMessage(method, $"http://{HttpAddress(id)}/{path}");
         request.Content = body is null ? null : new ByteArrayContent(Encoding.UTF8.GetBytes(body));
+        if (idempotencyKey is not null)
+        {
+            request.Headers.Add("Idempotency-Key", idempotencyKey);
+        }
+
         using HttpResponseMessage answer = await _http.SendAsync(request, cancellationToken);
         return (answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellationToken));
     }
@@ -177,26 +199,25 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         Directory.Delete(_home, recursive: true);
     }
 
-    private async Task<string> StateAsync()
+    private Task<string> StateAsync() => Task.FromResult(Output);
+
+    private int HttpPort(int id) => _ports[(2 * id) - 1];
+
+    private string UnixSocket(int port) => Path.Combine(_home, $"http-{port}");
+
+    // Unix sockets cross network namespaces, so clients still reach a member that is cut off from its peers.
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken token)
     {
-        var text = new StringBuilder();
-        foreach ((int id, NodeProcess member) in _members)
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
         {
-            text.AppendLine(
-                $"-- {id}: leader {await FieldAsync(id, "leader")}, applied {await FieldAsync(id, "applied")}\n{member.Output}"
-            );
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(UnixSocket(context.DnsEndPoint.Port)), token);
+            return new NetworkStream(socket, ownsSocket: true);
         }
-
-        return text.ToString();
-    }
-
-    private int Port(int i)
-    {
-        while (_ports.Count <= i)
+        catch
         {
-            _ports.Add(ProcessCluster.FreePort());
+            socket.Dispose();
+            throw;
         }
-
-        return _ports[i];
     }
 }

@@ -20,10 +20,11 @@ public sealed partial class RaftKeyValueDocumentTests
             await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{ProcessCluster.FirstOfFreePorts(6)}")
         ).Succeeded();
 
-        Assert.Contains("returns the colour red", done.Output, StringComparison.Ordinal);
-        Assert.Contains("is the leader, the colour is green", done.Output, StringComparison.Ordinal);
-        Assert.Contains("state restored from a snapshot up to entry", done.Output, StringComparison.Ordinal);
-        Assert.Contains("has 301 keys, and returns the colour green", done.Output, StringComparison.Ordinal);
+        Assert.Contains("returns the color red", done.Output, StringComparison.Ordinal);
+        Assert.Contains("is the leader, the color is green", done.Output, StringComparison.Ordinal);
+        Assert.Contains("keys from a snapshot", done.Output, StringComparison.Ordinal);
+        Assert.Contains("returns the color green", done.Output, StringComparison.Ordinal);
+        Assert.Contains("the retry returns 1, and the counter is still 1", done.Output, StringComparison.Ordinal);
         Assert.EndsWith("== done", done.Output.TrimEnd(), StringComparison.Ordinal);
         Assert.Equal("", done.Error);
     }
@@ -69,14 +70,14 @@ public sealed partial class RaftKeyValueDocumentTests
                     // shutdown.
                     await Eventually.TrueAsync(
                         $"{args[^1]} answers",
-                        async () => (await Tool.RunProgramAsync("curl", null, "-s", $"http://{args[^1]}/status")).ExitCode == 0,
+                        async () => (await Tool.RunProgramAsync("curl", null, "-s", $"{args[^1]}/status")).ExitCode == 0,
                         state: () => Task.FromResult(members[^1].Output)
                     );
                 }
             }
 
             // The removed member may still run, because it does not always receive its removal.
-            Assert.Equal((4, 7), (members.Count, asked));
+            Assert.Equal((4, 11), (members.Count, asked));
         }
         finally
         {

@@ -3,10 +3,11 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
+using Swarm.EndToEnd.Tests.Overload;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the sample RaftKeyValue, which uses only Swarm.Raft, with real processes and disks.</summary>
+/// <summary>Tests the RaftKeyValue sample with real processes and disks.</summary>
 public sealed partial class RaftKeyValueTests
 {
     [Fact]
@@ -32,7 +33,7 @@ public sealed partial class RaftKeyValueTests
     {
         (KeyValueGroup group, int killed) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
-        int[] others = [.. ((int[])[1, 2, 3]).Where(i => i != killed)];
+        int[] others = KeyValueGroup.Others(killed);
         var acknowledged = new ConcurrentDictionary<string, string>();
         using var enough = new CancellationTokenSource();
 
@@ -45,8 +46,10 @@ public sealed partial class RaftKeyValueTests
                     Task.Run(async () =>
                     {
                         int asked = killed;
+                        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
                         for (int i = 0; !enough.IsCancellationRequested; i++)
                         {
+                            await pace.WaitForNextTickAsync();
                             string key = $"{writer}-{i}";
                             string value = $"value {i} of {writer}";
                             if (await group.TryPutAsync(asked, key, value))
@@ -62,8 +65,11 @@ public sealed partial class RaftKeyValueTests
                 ),
         ];
         await Eventually.TrueAsync("100 writes are acknowledged", () => Task.FromResult(acknowledged.Count >= 100));
-        ulong applied = ulong.Parse(await group.FieldAsync(killed, "applied"), CultureInfo.InvariantCulture);
         await group[killed].KillAsync();
+        await group.LeaderAsync(others);
+
+        // The leader retains its log for a silent member for a few election timeouts.
+        await LabCluster.LastAsync(seconds: 5);
         int before = acknowledged.Count;
         await Eventually.TrueAsync("300 more are", () => Task.FromResult(acknowledged.Count >= before + 300));
         await enough.CancelAsync();
@@ -75,18 +81,65 @@ public sealed partial class RaftKeyValueTests
         }
 
         group.Start(killed, 3);
-        await group.IsAsync(killed, "applied", await group.FieldAsync(leader, "applied"));
         foreach ((string key, string value) in acknowledged)
         {
             Assert.Equal(value, await group.GetAsync(killed, key));
         }
 
-        // This snapshot is newer than the last entry of the killed member. So the member received it from the leader.
-        ulong[] snapshots =
-        [
-            .. Restored().Matches(group[killed].Output).Select(m => ulong.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture)),
-        ];
-        Assert.Contains(snapshots, index => index > applied + 50);
+        // Only a snapshot from the leader can have this many keys.
+        Assert.Contains(
+            Restored().Matches(group[killed].Output).Select(m => int.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture)),
+            keys => keys > before + 50
+        );
+    }
+
+    [Fact]
+    public async Task Leader_Hangs_ForwardedWritesMoveToTheNextLeaderAndApplyOnce()
+    {
+        const int Burst = 200;
+        (KeyValueGroup group, int leader) = await KeyValueGroup.OfThreeAsync();
+        await using KeyValueGroup owned = group;
+
+        // The first burst opens connections to the leader. Its kernel keeps them alive while the process hangs.
+        await IncrementAsync(first: 1);
+        leader = await group.LeaderAsync([1, 2, 3]);
+        group[leader].Pause();
+        await IncrementAsync(first: Burst + 1);
+        group[leader].Resume();
+
+        Assert.Equal($"{2 * Burst}", await group.GetAsync(leader, "count"));
+
+        // The client neither retries nor sends an idempotency key, so recovery is entirely up to the followers.
+        async Task IncrementAsync(int first)
+        {
+            int[] followers = KeyValueGroup.Others(leader);
+            (HttpStatusCode Status, string Body)[] responses = await Task.WhenAll(
+                Enumerable.Range(0, Burst).Select(i => group.SendAsync(HttpMethod.Patch, followers[i % 2], "kv/count", "1"))
+            );
+            Assert.All(responses, static r => Assert.True(r.Status == HttpStatusCode.OK, r.Body));
+            int[] counts = [.. responses.Select(static r => int.Parse(r.Body, CultureInfo.InvariantCulture)).Order()];
+            Assert.Equal(Enumerable.Range(first, Burst), counts);
+        }
+    }
+
+    [Fact]
+    public async Task IdempotencyKey_AfterASnapshotAndAFullRestart_ReturnsTheOriginalResult()
+    {
+        (KeyValueGroup group, _) = await KeyValueGroup.OfThreeAsync();
+        await using KeyValueGroup owned = group;
+        for (int i = 1; i <= 120; i++)
+        {
+            await group.SendUntilAvailableAsync(HttpMethod.Patch, 1, "kv/count", "1", $"request-{i}");
+        }
+
+        for (int id = 1; id <= 3; id++)
+        {
+            await group[id].KillAsync();
+            group.Start(id, 3);
+        }
+
+        Assert.Equal((HttpStatusCode.OK, "7\n"), await group.SendUntilAvailableAsync(HttpMethod.Patch, 2, "kv/count", "1", "request-7"));
+        Assert.Equal("120", await group.GetAsync(3, "count"));
     }
 
     [Fact]
@@ -94,19 +147,19 @@ public sealed partial class RaftKeyValueTests
     {
         (KeyValueGroup group, int old) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
-        await group.PutAsync(old, "colour", "red");
-        await SignalAsync("STOP", group[old].Pid);
+        await group.PutAsync(old, "color", "red");
+        group[old].Pause();
         try
         {
-            int leader = await group.LeaderAsync([.. ((int[])[1, 2, 3]).Where(i => i != old)]);
-            await group.PutAsync(leader, "colour", "green");
+            int leader = await group.LeaderAsync(KeyValueGroup.Others(old));
+            await group.PutAsync(leader, "color", "green");
         }
         finally
         {
-            await SignalAsync("CONT", group[old].Pid);
+            group[old].Resume();
         }
 
-        Assert.Equal("green", await group.GetAsync(old, "colour"));
+        Assert.Equal("green", await group.GetAsync(old, "color"));
     }
 
     [Fact]
@@ -114,25 +167,25 @@ public sealed partial class RaftKeyValueTests
     {
         (KeyValueGroup group, int leader) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
-        await group.PutAsync(leader, "colour", "red");
-        int[] others = [.. ((int[])[1, 2, 3]).Where(i => i != leader)];
+        await group.PutAsync(leader, "color", "red");
+        int[] others = KeyValueGroup.Others(leader);
         bool acknowledged;
         foreach (int other in others)
         {
-            await SignalAsync("STOP", group[other].Pid);
+            group[other].Pause();
         }
 
         try
         {
             // The leader may wait for the paused members, so the client stops waiting first.
             using var impatient = new CancellationTokenSource(5000);
-            acknowledged = await group.TryPutAsync(leader, "colour", "green", impatient.Token);
+            acknowledged = await group.TryPutAsync(leader, "color", "green", impatient.Token);
         }
         finally
         {
             foreach (int other in others)
             {
-                await SignalAsync("CONT", group[other].Pid);
+                group[other].Resume();
             }
         }
 
@@ -140,9 +193,9 @@ public sealed partial class RaftKeyValueTests
 
         // The write may have succeeded or failed. All members must return the same value.
         await group.LeaderAsync([1, 2, 3]);
-        string now = await group.GetAsync(leader, "colour");
+        string now = await group.GetAsync(leader, "color");
         Assert.Contains(now, (string[])["red", "green"]);
-        Assert.Equal(now, await group.GetAsync(others[0], "colour"));
+        Assert.Equal(now, await group.GetAsync(others[0], "color"));
     }
 
     [Fact]
@@ -155,36 +208,25 @@ public sealed partial class RaftKeyValueTests
             await group.PutAsync(leader, $"key-{i}", $"value {i}");
         }
 
-        group.Start(4, 4, "--join");
+        group.Start(4, 4, "--Raft:Join=true");
         int follower = (leader % 3) + 1;
         Assert.Equal(
-            (HttpStatusCode.Created, "added\n"),
-            await group.SendAsync(HttpMethod.Put, follower, "members/4", group.RaftAddress(4))
+            (HttpStatusCode.OK, "added\n"),
+            await group.SendUntilAvailableAsync(HttpMethod.Put, follower, "members/4", group.RaftAddress(4))
         );
-        await group.IsAsync(4, "keys", "120");
         Assert.Equal("value 7", await group.GetAsync(4, "key-7"));
-        Assert.Equal(
-            HttpStatusCode.Conflict,
-            (await group.SendUntilAvailableAsync(HttpMethod.Put, leader, "members/4", group.RaftAddress(4))).Status
-        );
 
-        // The leader first transfers its leadership. The new leader can then remove it.
         leader = await group.LeaderAsync([1, 2, 3, 4]);
-        (HttpStatusCode status, string line) = await group.SendAsync(HttpMethod.Delete, leader, $"members/{leader}");
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
-        Assert.Contains("transfers the leadership", line, StringComparison.Ordinal);
         int[] others = [.. ((int[])[1, 2, 3, 4]).Where(i => i != leader)];
+        Assert.Equal(HttpStatusCode.OK, (await group.SendUntilAvailableAsync(HttpMethod.Delete, others[0], $"members/{leader}")).Status);
         int next = await group.LeaderAsync(others);
-        await Eventually.TrueAsync("the old leader is removed", async () =>
-            (await group.SendAsync(HttpMethod.Delete, next, $"members/{leader}")).Status == HttpStatusCode.OK
-        );
         await group.IsAsync(others[^1], "members", string.Join(' ', others.Select(i => $"{i}={group.RaftAddress(i)}")));
         await group.PutAsync(next, "more", "work");
         Assert.Equal("work", await group.GetAsync(others[^1], "more"));
 
-        (status, line) = await group.SendUntilAvailableAsync(HttpMethod.Put, next, $"members/{leader}", group.RaftAddress(leader));
-        Assert.Equal(HttpStatusCode.Conflict, status);
-        Assert.Contains("must not be used again", line, StringComparison.Ordinal);
+        var readded = await group.SendUntilAvailableAsync(HttpMethod.Put, next, $"members/{leader}", group.RaftAddress(leader));
+        Assert.Equal(HttpStatusCode.BadRequest, readded.Status);
+        Assert.Contains("was removed", readded.Body, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -192,6 +234,8 @@ public sealed partial class RaftKeyValueTests
     {
         (KeyValueGroup group, int leader) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
+        await group.PutAsync(leader, "word", "red");
+        await group.PutAsync(leader, "max", $"{long.MaxValue}");
 
         foreach (
             (HttpMethod method, string path, string? body, HttpStatusCode status, string words) in ((
@@ -202,14 +246,14 @@ public sealed partial class RaftKeyValueTests
                 string
             )[])
                 [
-                    (HttpMethod.Put, "kv/", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
-                    (HttpMethod.Put, $"kv/{new string('k', 513)}", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
+                    (HttpMethod.Patch, "kv/word", "1", HttpStatusCode.Conflict, "64-bit integers"),
+                    (HttpMethod.Patch, "kv/max", "1", HttpStatusCode.Conflict, "64-bit integers"),
+                    (HttpMethod.Patch, "kv/none", "x", HttpStatusCode.Conflict, "64-bit integers"),
                     (HttpMethod.Put, "kv/large", new string('v', (1024 * 1024) + 1), HttpStatusCode.RequestEntityTooLarge, "1048576 bytes"),
                     (HttpMethod.Get, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
                     (HttpMethod.Delete, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
-                    (HttpMethod.Put, "members/x", "127.0.0.1:1", HttpStatusCode.BadRequest, "not 'x'"),
-                    (HttpMethod.Put, "members/9", "nowhere", HttpStatusCode.BadRequest, "not 'nowhere'"),
-                    (HttpMethod.Delete, "members/9", null, HttpStatusCode.NotFound, "no member 9"),
+                    (HttpMethod.Put, "members/9", "nowhere", HttpStatusCode.BadRequest, "'nowhere'"),
+                    (HttpMethod.Delete, "members/9", null, HttpStatusCode.BadRequest, "no member 9"),
                 ]
         )
         {
@@ -224,101 +268,28 @@ public sealed partial class RaftKeyValueTests
         Assert.Equal(1024 * 1024, (await group.GetAsync((leader % 3) + 1, "large")).Length);
     }
 
-    [Theory]
-    [InlineData("--id is missing")]
-    [InlineData("--id must be a number", "--id", "x")]
-    [InlineData("--peers is missing", "--id", "1")]
-    [InlineData("--peers must be a list", "--id", "1", "--peers", "127.0.0.1:7001")]
-    [InlineData("must be an IP address and a port", "--id", "1", "--peers", "1=here:7001")]
-    [InlineData("twice", "--id", "1", "--peers", "1=127.0.0.1:7001,1=127.0.0.1:7002")]
-    [InlineData("no address of member 2", "--id", "2", "--peers", "1=127.0.0.1:7001")]
-    [InlineData("--data is missing", "--id", "1", "--peers", "1=127.0.0.1:7001", "--http", "127.0.0.1:8001")]
-    [InlineData("no option '--port'", "--port", "1")]
-    [InlineData("--id needs a value", "--id")]
-    [InlineData("use one of them", "--new", "--join")]
-    [InlineData("--snapshot-entries must be", "--id", "1", "--peers", "1=127.0.0.1:7001", "--snapshot-entries", "0")]
-    public async Task CommandLine_ThatIsWrong_IsRejectedInALine(string words, params string[] args)
-    {
-        ToolResult done = await Tool.RunAsync("RaftKeyValue", null, args);
-
-        Assert.Equal(2, done.ExitCode);
-        string[] lines = done.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Contains(words, lines[0], StringComparison.Ordinal);
-        Assert.StartsWith("usage: ", lines[1], StringComparison.Ordinal);
-        Assert.Equal(2, lines.Length);
-    }
-
     [Fact]
-    public async Task Directory_OfAnotherMemberOrInUseOrLost_AndAddressTaken_AreRejectedInALine()
+    public async Task Startup_WithBadOptionsOrResourcesInUse_FailsInOneLine()
     {
         (KeyValueGroup group, _) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
-        string free = $"127.0.0.1:{ProcessCluster.FreePort()}";
-
-        ToolResult inUse = await Tool.RunAsync(
-            "RaftKeyValue",
-            null,
-            "--id",
-            "1",
-            "--peers",
-            $"1={free}",
-            "--data",
-            group.Data(1),
-            "--http",
-            free
-        );
         await group[2].StopAsync();
-        ToolResult others = await Tool.RunAsync(
-            "RaftKeyValue",
-            null,
-            "--id",
-            "1",
-            "--peers",
-            $"1={free}",
-            "--data",
-            group.Data(2),
-            "--http",
-            free
-        );
-        ToolResult taken = await Tool.RunAsync(
-            "RaftKeyValue",
-            null,
-            "--id",
-            "2",
-            "--peers",
-            group.Peers(3),
-            "--data",
-            group.Data(2),
-            "--http",
-            group.HttpAddress(1)
-        );
-        Directory.Delete(group.Data(2), recursive: true);
-        ToolResult lost = await Tool.RunAsync(
-            "RaftKeyValue",
-            null,
-            "--id",
-            "2",
-            "--peers",
-            group.Peers(3),
-            "--data",
-            group.Data(2),
-            "--http",
-            free
-        );
 
-        foreach (
-            (ToolResult done, string words) in ((ToolResult, string)[])
-                [(inUse, "cannot lock"), (others, "not of"), (taken, "in use"), (lost, "contains no log")]
-        )
+        await AssertFailsAsync("Directory");
+        await AssertFailsAsync("Raft:Id", "--Raft:Id=x");
+        await AssertFailsAsync("Members", group.Arguments(4, 3));
+        await AssertFailsAsync("cannot lock", [.. group.Arguments(2, 3), $"--Raft:Directory={group.Data(1)}"]);
+        await AssertFailsAsync("not of", [.. group.Arguments(4, 4), $"--Raft:Directory={group.Data(2)}"]);
+        await AssertFailsAsync("in use", [.. group.Arguments(2, 3), $"--urls=http://{group.HttpAddress(1)}"]);
+
+        static async Task AssertFailsAsync(string words, params string[] args)
         {
+            ToolResult done = await Tool.RunAsync("RaftKeyValue", null, args);
             Assert.Equal(1, done.ExitCode);
             Assert.Contains(words, Assert.Single(done.Error.TrimEnd('\n').Split('\n')), StringComparison.Ordinal);
         }
     }
 
-    [GeneratedRegex(@"restored from a snapshot up to entry (\d+)")]
+    [GeneratedRegex(@"Restored (\d+) keys from a snapshot")]
     private static partial Regex Restored();
-
-    private static async Task SignalAsync(string signal, int pid) =>
-        (await Tool.RunProgramAsync("bash", null, "-c", $"kill -{signal} {pid}")).Succeeded();
 }
