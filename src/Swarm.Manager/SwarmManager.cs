@@ -166,6 +166,11 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string DetourProblem => _group.DetourProblem;
 
+    /// <summary>Gets whether this manager is catching up from the leader's snapshot.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsInstallingSnapshot => _group.IsInstallingSnapshot;
+
     /// <summary>Says why the state of this manager cannot be trusted, and what to do. Empty if the last checks have found nothing.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

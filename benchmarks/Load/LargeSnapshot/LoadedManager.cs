@@ -71,6 +71,8 @@ internal sealed class LoadedManager : IAsyncDisposable
         }
     }
 
+    public void TakeSnapshot() => _node.Life.Consensus!.Node.TakeSnapshot();
+
     public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Globalization;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
 
@@ -31,9 +30,7 @@ internal static class SnapshotScenario
             long tasks = await History.CreateAsync(manager.Writer, bytes);
             await File.WriteAllTextAsync(expected, History.GetDigest(manager.Writer.Committed));
 
-            // With a short interval, each entry starts a snapshot if none is in progress. A new interval applies from the entry after it.
-            ulong interval = manager.Writer.Committed.All<Cluster>().Single().Spec.Raft.SnapshotInterval;
-            ulong shortInterval = 1;
+            manager.TakeSnapshot();
             var clock = Stopwatch.StartNew();
             while (SnapshotBytes() < bytes)
             {
@@ -43,12 +40,9 @@ internal static class SnapshotScenario
                     return 1;
                 }
 
-                await SetSnapshotIntervalAsync(manager.Writer, shortInterval);
-                shortInterval = 3 - shortInterval;
                 await Task.Delay(200);
             }
 
-            await SetSnapshotIntervalAsync(manager.Writer, interval);
             Console.WriteLine($"Written : {tasks:N0} tasks, a snapshot of {(double)SnapshotBytes() / GiB:N2} GiB");
             return 0;
         }
@@ -72,14 +66,6 @@ internal static class SnapshotScenario
             Console.WriteLine($"State   : {read.All<ClusterTask>().Count():N0} tasks, {(same ? "the same as before" : "DIFFERENT")}");
             return same && ratio <= MaxPeak ? 0 : 1;
         }
-
-        static Task SetSnapshotIntervalAsync(StoreWriter writer, ulong entries) => writer.SubmitAsync("large.interval", tx =>
-            {
-                Cluster cluster = tx.All<Cluster>().Single();
-                ClusterSpec spec = cluster.Spec.Clone();
-                spec.Raft.SnapshotInterval = entries;
-                tx.Update(cluster.WithSpec(spec));
-            });
 
         long SnapshotBytes() =>
             new DirectoryInfo(Path.Combine(state, "raft")).EnumerateFiles("*.snap").Select(static f => f.Length).DefaultIfEmpty().Max();

@@ -92,6 +92,8 @@ internal sealed class ManagerGroup : IOtherManagers
     /// <inheritdoc cref="Raft.HardState.IsRepairing"/>
     public bool IsRepairing => _consensus.Node.IsRepairing;
 
+    public bool IsInstallingSnapshot => _consensus.Node.IsInstallingSnapshot;
+
     /// <summary>Sets an action to run if the log fails. It must return immediately.</summary>
     public void OnFailure(Action action) => _consensus.Proposer.HasFailed += (_, _) => action();
 

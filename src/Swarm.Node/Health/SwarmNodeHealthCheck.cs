@@ -13,7 +13,7 @@ namespace Swarm.Hosting;
 /// two managers. Or a service that the program declares cannot be written. Or a feature reports a problem.
 /// Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
-/// Or this manager reaches the leader only by a detour. Or one of the application's extensions is failing.
+/// Or this manager reaches the leader only by a detour, or is installing a snapshot. Or one of the application's extensions is failing.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
 /// Or a single host runs in a container without a volume.
 /// Unhealthy: all other cases.
@@ -140,6 +140,11 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.DetourProblem.Length > 0)
         {
             yield return status.DetourProblem;
+        }
+
+        if (status.IsInstallingSnapshot)
+        {
+            yield return "this manager is lagging behind and is installing a snapshot. Do not stop a manager now";
         }
 
         // An operator waits for a healthy node, and then restarts the next one. That must not end the majority of the managers.

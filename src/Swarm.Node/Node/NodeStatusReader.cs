@@ -29,6 +29,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             HasManager = manager is not null,
             HasLeader = detour.Length > 0 || (manager is not null && manager.ManagerStatuses.Members.Any(static m => m.IsLeader)),
             DetourProblem = detour,
+            IsInstallingSnapshot = manager is { IsInstallingSnapshot: true },
             CertificateRemaining = credentials?.NotAfter - context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = state.RenewalProblem,

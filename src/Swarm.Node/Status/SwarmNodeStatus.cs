@@ -90,6 +90,9 @@ public sealed record SwarmNodeStatus
     /// <summary>Gets the broken path between this manager and the leader, while calls take a detour. Empty otherwise.</summary>
     internal string DetourProblem { get; init; } = "";
 
+    /// <summary>Gets whether this manager is catching up from the leader's snapshot.</summary>
+    internal bool IsInstallingSnapshot { get; init; }
+
     /// <summary>Gets what is wrong with the features of the host.</summary>
     internal IReadOnlyList<FeatureProblem> FeatureProblems { get; init; } = [];
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Swarm.Raft.Internal;
@@ -22,6 +23,7 @@ public sealed class RaftNode : IAsyncDisposable
     private readonly IRaftTransport _transport;
     private readonly SnapshotMetadata _start;
     private readonly CancellationTokenSource _stopping = new();
+    private ulong _incomingSnapshotIndex;
 
     /// <summary>Creates a member. Call <see cref="Start"/> to start it.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
@@ -65,6 +67,11 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <inheritdoc cref="HardState.IsRepairing"/>
     public bool IsRepairing => Deciding.IsRepairing;
+
+    /// <summary>Gets whether the state is still behind a snapshot that a leader has started to send.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsInstallingSnapshot => AppliedIndex < Volatile.Read(ref _incomingSnapshotIndex);
 
     /// <summary>Gets the index of the last entry that was applied to the state.</summary>
     public ulong AppliedIndex => Applying.AppliedIndex;
@@ -332,6 +339,7 @@ public sealed class RaftNode : IAsyncDisposable
             throw new RaftException(RaftErrorCode.Stopped);
         }
 
+        Volatile.Write(ref _incomingSnapshotIndex, snapshot.Index);
         try
         {
             return new RaftIncomingSnapshot(this, message, snapshot.Index > Deciding.Committed ? _storage.CreateSnapshot(snapshot) : null);

@@ -55,6 +55,7 @@ public sealed class HealthTests : IDisposable
                 "this node has not yet replaced the manager that had its address. Do not stop a manager now"
             },
             { "disk full", "Degraded", "the disk is full" },
+            { "lagging", "Degraded", "this manager is lagging behind and is installing a snapshot. Do not stop a manager now" },
             { "not declared", "Degraded", "the port is taken" },
             { "executor unable", "Degraded", "executor docker: the engine does not answer" },
             {
@@ -110,6 +111,7 @@ public sealed class HealthTests : IDisposable
             },
             "not declared" => Well with { FeatureProblems = [new("the port is taken")] },
             "disk full" => Well with { AgentProblem = "the disk is full" },
+            "lagging" => Well with { IsInstallingSnapshot = true },
             "executor unable" => Well with { Executors = unable },
             "executor unable and no leader" => Well with { Executors = unable, HasLeader = false },
             _ => Well,
