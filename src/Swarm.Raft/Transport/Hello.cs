@@ -18,7 +18,11 @@ internal enum ConnectionKind : byte
 internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong History, ulong From, ulong To, string Address)
 {
     /// <summary>The maximum size of an encoded hello, and of the response to it.</summary>
-    internal const int MaxBytes = 4096;
+    internal const int MaxBytes = 4096 + PaddingBytes;
+
+    // Message connections pad their hello beyond a jumbo frame, as IS-IS does (RFC 3719, section 6). Otherwise, a leader whose large
+    // packets are dropped would stay in office forever by reconnecting and sending heartbeats, without committing anything.
+    private const int PaddingBytes = 10_000;
 
     private const uint Magic = 0x54464152; // "RAFT"
     private const byte Version = 2;
@@ -30,7 +34,8 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         string name = History == 0 ? Group : string.Create(CultureInfo.InvariantCulture, $"{Group}{HistoryMark}{History:x}");
         byte[] group = Encoding.UTF8.GetBytes(name);
         byte[] address = Encoding.UTF8.GetBytes(Address);
-        byte[] encoded = new byte[4 + 1 + 1 + 8 + 8 + 4 + group.Length + 4 + address.Length];
+        int padding = Kind == ConnectionKind.Messages ? PaddingBytes : 0;
+        byte[] encoded = new byte[4 + 1 + 1 + 8 + 8 + 4 + group.Length + 4 + address.Length + 4 + padding];
         var to = new SpanWriter(encoded);
         to.WriteUInt32(Magic);
         to.WriteByte(Version);
@@ -41,6 +46,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         to.WriteBytes(group);
         to.WriteUInt32((uint)address.Length);
         to.WriteBytes(address);
+        to.WriteUInt32((uint)padding);
         return encoded;
     }
 
@@ -73,6 +79,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         }
 
         var hello = new Hello(kind, name, history, sender, receiver, Encoding.UTF8.GetString(from.ReadBytes().Span));
+        _ = from.ReadBytes(); // padding
         from.End();
         return Enum.IsDefined(kind)
             ? hello

@@ -20,6 +20,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
     private readonly Lock _sending = new();
     private TcpPeerConnection? _connection;
     private volatile bool _failed;
+    private volatile bool _mustReconnect;
     private volatile bool _isCompleted;
 
     /// <summary>Gets whether the last connection attempt failed.</summary>
@@ -63,6 +64,9 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
         Wake();
     }
 
+    /// <summary>Replaces the current connection at the next message or ping.</summary>
+    internal void Reconnect() => _mustReconnect = true;
+
     internal void Run(CancellationToken stop)
     {
         using CancellationTokenRegistration stopping = stop.Register(Complete);
@@ -78,6 +82,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                 TimeSpan timeout = owner.MaxSilence * Math.Min(failures + 1, MaxTimeoutFactor);
                 using TcpPeerConnection connection = owner.Connect(id, ConnectionKind.Messages, timeout, stop);
                 isOpen = true;
+                _mustReconnect = false;
                 _failed = false;
                 failures = 0;
 
@@ -103,6 +108,11 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                     // Report only the first of consecutive failures. A dropped connection is simply replaced.
                     _failed = true;
                     owner.Report($"Member {id} cannot be reached: {e.Message}");
+                }
+
+                if (!isOpen && failures > 0)
+                {
+                    owner.Reconnect(id);
                 }
 
                 failures = Math.Min(failures + 1, MaxDelays);
@@ -163,9 +173,8 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
         {
             lock (_sending)
             {
-                if (_connection is null)
-                {
-                    throw new IOException("the connection was lost");
+                if (_connection is null || _mustReconnect)
+{ throw new IOException("the connection was lost");
                 }
 
                 // If this batch fails halfway, no other thread may write after it.

@@ -238,6 +238,15 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
+    /// <summary>Reopens the heartbeat connection to a member, so that it cannot hide a path that no longer carries entries.</summary>
+    internal void Reconnect(ulong id)
+    {
+        lock (_gate)
+        {
+            _links.GetValueOrDefault((id, false))?.Reconnect();
+        }
+    }
+
     /// <summary>Runs blocking work on a dedicated thread. <see cref="DisposeAsync"/> cancels it and waits for it.</summary>
     private bool TryStartThread(string name, Action<CancellationToken> work) =>
         TryStartOnThread(name, stop =>
