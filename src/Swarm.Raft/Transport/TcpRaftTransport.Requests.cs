@@ -103,8 +103,9 @@ public sealed partial class TcpRaftTransport
             await connection.FlushAsync(stop);
             return await connection.ReadAsync(Options.MaxMessageBytes, stop);
         }
-        catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionError(e))
         {
+            stop.ThrowIfCancellationRequested();
             throw new RaftException(RaftErrorCode.OutcomeUnknown, member);
         }
     }
@@ -244,8 +245,9 @@ public sealed partial class TcpRaftTransport
             await connection.FlushAsync(limit.Token);
             return await connection.ReadAsync(Options.MaxMessageBytes, limit.Token);
         }
-        catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionError(e))
         {
+            stop.ThrowIfCancellationRequested();
             return null;
         }
     }

@@ -169,8 +169,9 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
             var hello = new Hello(kind, Options.Group, Options.History, Options.Id, id, Options.AdvertisedAddress ?? "");
             return await TcpPeerConnection.OpenAsync(Options, address, hello, limit.Token);
         }
-        catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionError(e))
         {
+            stop.ThrowIfCancellationRequested();
             string problem = e is OperationCanceledException ? $"no response within {Options.Timeout.TotalSeconds} s" : e.Message;
             throw new IOException($"{address}: {problem}", e);
         }
