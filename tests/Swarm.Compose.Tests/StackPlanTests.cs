@@ -364,6 +364,16 @@ public sealed class StackPlanTests
     }
 
     [Fact]
+    public void Complete_DifferentRegistry_DropsTheCredentials()
+    {
+        ServiceSpec stored = _stack.Services[0].Clone();
+        stored.Task.Container.Image = "registry.example/web";
+        stored.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "secret" };
+
+        Assert.Null(StackPlan.Complete(_stack.Services[0], stored, Cluster.Of(_stack).Deployed).Task.Container.PullOptions);
+    }
+
+    [Fact]
     public void Read_NumberWithoutQuotes_HasDockersTextAndAWarning()
     {
         Stack stack = Composed.Read(

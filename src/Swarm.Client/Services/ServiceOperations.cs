@@ -568,7 +568,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             );
 
         // The history contains no credentials for registries.
-        if (spec.Task?.Container is { } container && service.Spec.Task?.Container?.PullOptions is { } credentials)
+        if (
+            spec.Task?.Container is { } container
+            && service.Spec.Task?.Container is { PullOptions: { } credentials } current
+            && ImageReference.HaveSameRegistry(container.Image, current.Image)
+        )
         {
             spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
         }

@@ -124,7 +124,11 @@ public static class StackPlan
             spec.Task.ForceUpdate = task.ForceUpdate;
             if (spec.Task.Container is { } container && task.Container is { } running)
             {
-                container.PullOptions ??= running.PullOptions?.Clone();
+                if (ImageReference.HaveSameRegistry(container.Image, running.Image))
+                {
+                    container.PullOptions ??= running.PullOptions?.Clone();
+                }
+
                 KeepDigest(spec, stored);
             }
 

@@ -38,7 +38,11 @@ internal static class Rollbacks
         }
 
         // The history contains no credentials for registries. The current credentials are also the newest.
-        if (spec.Task?.Container is { } container && stored.Spec?.Task?.Container?.PullOptions is { } credentials)
+        if (
+            spec.Task?.Container is { } container
+            && stored.Spec?.Task?.Container is { PullOptions: { } credentials } current
+            && ImageReference.HaveSameRegistry(container.Image, current.Image)
+        )
         {
             spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
         }

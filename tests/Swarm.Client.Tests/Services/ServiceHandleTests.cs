@@ -151,6 +151,27 @@ public sealed class ServiceHandleTests
     }
 
     [Fact]
+    public async Task RollBack_SwarmKitManagerAndDifferentRegistry_DropsTheCredentials()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        ServiceOperations services = new SwarmClient(manager.Invoker.Intercept(new SwarmKitInterceptor()), manager.Time).Services;
+        await services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        await services.EditAsync(
+            "web",
+            static changed =>
+            {
+                changed.Task.Container.Image = "registry.example/web";
+                changed.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "secret" };
+            },
+            Cancellation
+        );
+
+        ServiceHandle back = await services.RollBackAsync("web", revision: 1, Cancellation);
+
+        Assert.Null(manager.Writer.Committed.Get<Service>(back.Id)!.Spec.Task.Container.PullOptions);
+    }
+
+    [Fact]
     public async Task Calls_Cancelled_ThrowTheExceptionOfDotNet()
     {
         await using TestManager manager = await TestManager.StartAsync();

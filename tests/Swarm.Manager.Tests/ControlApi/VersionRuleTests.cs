@@ -152,6 +152,20 @@ public sealed class VersionRuleTests
     }
 
     [Fact]
+    public async Task RollBack_DifferentRegistry_DropsTheCredentials()
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+        Service first = await harness.CreateServiceAsync(Specs.Service());
+        Service second = (await harness.UpdateServiceAsync(first, static s =>
+            {
+                s.Task.Container.Image = "registry.example/web";
+                s.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "secret" };
+            })).Service;
+
+        Assert.Null((await RollBackAsync(harness, second, 1)).Spec.Task.Container.PullOptions);
+    }
+
+    [Fact]
     public async Task RollBack_CredentialsForRegistries_StayCurrentAndAreNotInTheHistory()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();

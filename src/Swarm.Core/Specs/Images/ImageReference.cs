@@ -112,6 +112,14 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     /// <inheritdoc/>
     public override string ToString() => Familiar;
 
+    /// <summary>Returns whether two images are pulled from the same registry. Does not validate the references.</summary>
+    public static bool HaveSameRegistry(string first, string second)
+    {
+        ArgumentNullException.ThrowIfNull(first);
+        ArgumentNullException.ThrowIfNull(second);
+        return string.Equals(Split(first, out _).Registry, Split(second, out _).Registry, StringComparison.OrdinalIgnoreCase);
+    }
+
     // The name is the text without its tag and its digest.
     private static ImageReference Split(string text, out string name)
     {
