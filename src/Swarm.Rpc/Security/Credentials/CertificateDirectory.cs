@@ -232,6 +232,7 @@ public sealed class CertificateDirectory
             if (Directory.Exists(Path))
             {
                 System.IO.File.Delete(File(RootKeyFile));
+                System.IO.File.Delete(File(RootKeyFile) + SafeFile.NewSuffix);
             }
         });
 

@@ -147,6 +147,18 @@ public sealed class CertificateDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void RemoveRootKey_AfterAnInterruptedSave_DeletesTheTemporaryFile()
+    {
+        _directory.Save(Credentials("n1"));
+        string leftover = Path.Combine(_directory.Path, "swarm-root-ca.key.new");
+        File.WriteAllText(leftover, "key");
+
+        _directory.RemoveRootKey();
+
+        Assert.False(File.Exists(leftover));
+    }
+
+    [Fact]
     public void LoadRoot_KeyOfAnotherRoot_IsRejected()
     {
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, ClusterCa.Create(Issuer, TestTime.Now).KeyPem));
