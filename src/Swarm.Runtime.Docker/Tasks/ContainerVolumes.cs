@@ -42,8 +42,9 @@ internal static class ContainerVolumes
                 :
                 [
                     .. mounts
-                        .Skip(task.Spec.Container.Mounts.Count(static m => m.Type != Api.Mount.Types.Type.Cluster))
-                        .Where(static m => m.Type == "volume" && m.Source is null)
+                        .Where(static m => m.Type == "volume")
+                        .Skip(task.Spec.Container.Mounts.Count(static m => m.Type == Api.Mount.Types.Type.Volume))
+                        .Where(static m => m.Source is null)
                         .Select(static m => m.Target!),
                 ];
         if (temporary.Length > 0)

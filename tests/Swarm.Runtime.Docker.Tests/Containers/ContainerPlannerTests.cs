@@ -574,6 +574,19 @@ public class ContainerPlannerTests
     }
 
     [Fact]
+    public void Mark_AnonymousVolumeAfterAClusterVolume_IsNotTemporary()
+    {
+        ClusterTask task = WithClusterVolumes("v1");
+        task.Spec.Container.Mounts.Add(new Api.Mount { Type = MountType.Volume, Target = "/data" });
+        EngineParameters create = Tasks.Plan(task).Create;
+        create.HostConfig.Mounts.Add(new() { Type = "volume", Target = "/run/secrets" });
+
+        ContainerVolumes.Mark(task, create);
+
+        Assert.Equal("/run/secrets", create.Labels[ContainerLabels.TemporaryVolumes]);
+    }
+
+    [Fact]
     public void Plan_SameTask_GivesTheSamePlanAndLeavesTheTaskAlone() =>
         Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 5].Array[0, 4], Gen.Int[24, 52])
             .Seeded()
