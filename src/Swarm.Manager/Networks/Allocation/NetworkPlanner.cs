@@ -12,6 +12,8 @@ namespace Swarm.Manager;
 /// <summary>Gives networks their address ranges, gateways and VXLAN numbers. Stores them in the same form as SwarmKit.</summary>
 internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choices)
 {
+    private const int MaxUniqueLocalAttempts = 1000;
+
     /// <summary>Decides the next step for a network.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
     {
@@ -218,7 +220,12 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
 
         if (IsIPv6(config))
         {
-            range = FindUniqueLocal(head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Id ?? "", vxlanId);
+            if (FindUniqueLocal(head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Id ?? "", vxlanId) is not { } free)
+            {
+                return "no free IPv6 range was found in fd00::/8. Create the network with its own IPv6 range";
+            }
+
+            range = free;
             return null;
         }
 
@@ -235,9 +242,9 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
 
     // Creates a range for private use (RFC 4193): fd, 32 bits that identify the cluster, and the VXLAN number. So networks of one cluster
     // never get the same range, and networks of two clusters rarely do.
-    private AddressRange FindUniqueLocal(string clusterId, uint vxlanId)
+    private AddressRange? FindUniqueLocal(string clusterId, uint vxlanId)
     {
-        for (uint attempt = 0; ; attempt++)
+        for (uint attempt = 0; attempt < MaxUniqueLocalAttempts; attempt++)
         {
             uint hash = 2166136261 + attempt;
             foreach (char c in clusterId)
@@ -251,6 +258,8 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
                 return range;
             }
         }
+
+        return null;
     }
 
     private static string FindOverlap(AllocatedNetwork entry, AddressRange range, IStoreReader head) =>

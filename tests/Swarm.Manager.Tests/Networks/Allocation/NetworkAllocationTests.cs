@@ -205,6 +205,17 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     }
 
     [Fact]
+    public void NewNetwork_NoFreeUniqueLocalRange_WaitsForOne()
+    {
+        string all = _world.CreateNetwork("all", static s => s.Ipam = Networks.Range("fd00::/8"));
+        string next = _world.CreateNetwork("next", static s => s.Ipv6Enabled = true);
+        Assert.Null(_world.GetNetwork(next).Ipam);
+
+        _world.Do(tx => tx.Remove<Network>(all));
+        Assert.NotNull(_world.GetNetwork(next).Ipam);
+    }
+
+    [Fact]
     public void Networks_WithTheSameNumber_KeepTheRangesThatUsersRequested()
     {
         string first = _world.CreateNetwork("first");
