@@ -18,6 +18,7 @@ public static class Linux
     public const int EINTR = 4;
     public const int EAGAIN = 11;
     public const int EACCES = 13;
+    public const int EBUSY = 16;
     public const int EEXIST = 17;
     internal const int ENOTDIR = 20;
     internal const int EISDIR = 21;

@@ -40,6 +40,11 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
                 return errno == 0;
             }
 
+            if (errno == Linux.EISDIR && RemoveDirectory(parent, name))
+            {
+                return true;
+            }
+
             using SafeFileHandle? top = errno == Linux.EISDIR ? OpenAndOwn(parent, name) : throw Failure(errno);
             if (top is not null)
             {
@@ -57,7 +62,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
 
     private void DeleteSubdirectory(SafeFileHandle top, byte[] entry, ulong mount)
     {
-        using SafeFileHandle? directory = OpenAndOwn(top, entry);
+        using SafeFileHandle? directory = RemoveDirectory(top, entry) ? null : OpenAndOwn(top, entry);
         if (directory is null)
         {
             return;
@@ -119,7 +124,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     private void MoveUp(SafeFileHandle directory, byte[] entry, SafeFileHandle top)
     {
         // A directory can be moved only by a user who can write to it.
-        using SafeFileHandle? own = OpenAndOwn(directory, entry);
+        using SafeFileHandle? own = RemoveDirectory(directory, entry) ? null : OpenAndOwn(directory, entry);
         while (own is not null)
         {
             byte[] target = LibC.ToCString($".deleted-{_moved++}");
@@ -174,6 +179,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         return handle;
     }
 
+    // Call this before OpenAndOwn: rmdir detects a mount point without modifying it, even on kernels that report no mount IDs.
     private bool RemoveDirectory(SafeHandle directory, byte[] entry)
     {
         if (LibC.unlinkat(directory, in entry[0], Linux.AT_REMOVEDIR) == 0)
@@ -182,6 +188,11 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         }
 
         int errno = Marshal.GetLastPInvokeError();
+        if (errno == Linux.EBUSY)
+        {
+            throw new IOException($"cannot delete {path}: '{TextOf(entry)}' is a mount point. Unmount it first.");
+        }
+
         if (errno is Linux.ENOENT or Linux.ENOTEMPTY or Linux.ENOTDIR)
         {
             return false;

@@ -137,6 +137,31 @@ public sealed class DirectoryHandleTests : IDisposable
         }
     }
 
+    [Theory]
+    [Level(TestLevel.Long)]
+    [Needs(TestMachine.Root)]
+    [InlineData("tree")]
+    [InlineData("tree/a")]
+    [InlineData("tree/a/b")]
+    public void DeleteTree_MountPoint_IsLeftUntouched(string relativePath)
+    {
+        string source = Directory.CreateDirectory(Path.Combine(_root, "source")).FullName;
+        string target = Directory.CreateDirectory(Path.Combine(_root, relativePath)).FullName;
+        File.WriteAllText(Path.Combine(source, "file"), "data");
+        File.SetUnixFileMode(source, OwnerOnly | UnixFileMode.GroupRead);
+        Assert.Equal(0, LibC.mount(source, target, "none", Linux.MS_BIND, 0));
+        try
+        {
+            Assert.Throws<IOException>(() => DirectoryHandle.DeleteTree(Path.Combine(_root, "tree")));
+            Assert.True(File.Exists(Path.Combine(source, "file")));
+            Assert.Equal(OwnerOnly | UnixFileMode.GroupRead, File.GetUnixFileMode(source));
+        }
+        finally
+        {
+            _ = LibC.umount2(target, 0);
+        }
+    }
+
     // A path of this tree is longer than the kernel accepts, and the names are not valid UTF-8.
     [Fact]
     public void Delete_DeepTreeWithClosedDirectories_DeletesAll()
