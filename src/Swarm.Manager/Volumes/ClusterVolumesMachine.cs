@@ -178,7 +178,9 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     // Without the id of a removed node, a plugin detaches the volume from all nodes. So this call must wait for the other nodes.
     private bool CanUnpublish(Volume volume, VolumePublishStatus status) =>
         IdOf(status.NodeId, volume).Length > 0
-        || volume.PublishStatus.All(s => s.NodeId == status.NodeId || s.State == State.PendingPublish);
+        || volume.PublishStatus.All(s =>
+            s.State == State.PendingPublish || (s.State == State.PendingUnpublish && IdOf(s.NodeId, volume).Length == 0)
+        );
 
     private string IdOf(string nodeId, Volume volume) => _nodeIds.GetValueOrDefault((nodeId, volume.Spec?.Driver?.Name ?? ""), "");
 

@@ -141,6 +141,16 @@ public sealed class ClusterVolumesMachineTests
     }
 
     [Fact]
+    public void TwoRemovedNodes_WithoutIds_DoNotWaitForEachOther()
+    {
+        Volume volume = TestObjects.Volume("v1", Status("gone1", State.PendingUnpublish), Status("gone2", State.PendingUnpublish));
+        volume.Spec.AccessMode.Scope = Scope.MultiNode;
+        Lead(volume);
+
+        Assert.Equal(VolumeActionKind.Unpublish, Assert.Single(TakeCalls()).Action.Kind);
+    }
+
+    [Fact]
     public void RemovedNode_WithoutId_IsDetachedAfterTheOtherNodes()
     {
         Volume volume = TestObjects.Volume("v1", Status("gone", State.PendingUnpublish), Status("n1", State.Published));
