@@ -131,6 +131,11 @@ internal sealed class KernelWorker : IAsyncDisposable
             request?.SetResult(Apply());
             if (_stop.IsCancellationRequested)
             {
+                lock (_gate)
+                {
+                    _next?.SetResult(Nothing);
+                }
+
                 _ended.SetResult();
                 return;
             }
