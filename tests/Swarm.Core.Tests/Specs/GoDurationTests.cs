@@ -12,6 +12,7 @@ public sealed class GoDurationTests
     [InlineData("1h30m", 5_400_000)]
     [InlineData("2160h0m0s", 7_776_000_000)]
     [InlineData("300ms", 300)]
+    [InlineData("1000000000ns", 1_000)]
     [InlineData("-2m", -120_000)]
     [InlineData("+.5m", 30_000)]
     public void TryParse_Duration_IsRead(string text, long milliseconds)

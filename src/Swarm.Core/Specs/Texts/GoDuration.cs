@@ -118,11 +118,7 @@ public static class GoDuration
     {
         ticks = 0;
         int end = rest.IndexOfAnyExcept("0123456789.");
-        if (
-            end <= 0
-            || !decimal.TryParse(rest[..end], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
-            || number > long.MaxValue / (decimal)TimeSpan.TicksPerHour
-        )
+        if (end <= 0 || !decimal.TryParse(rest[..end], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number))
         {
             return false;
         }
@@ -132,7 +128,7 @@ public static class GoDuration
         ReadOnlySpan<char> unit = next < 0 ? rest : rest[..next];
         foreach ((string name, decimal size) in _units)
         {
-            if (unit.SequenceEqual(name))
+            if (unit.SequenceEqual(name) && number <= long.MaxValue / size)
             {
                 ticks = number * size;
                 rest = rest[unit.Length..];
