@@ -468,6 +468,17 @@ public sealed class ComposeFileTests
         Assert.Equal("/app/" + expected, Assert.Throws<SwarmException>(() => ComposeFile.Parse("st", "services: {}", options)).Message);
     }
 
+    [Fact]
+    public void Load_PortWithoutAProtocol_OverridesTheTcpPort()
+    {
+        Stack stack = Load([
+            "services: { web: { image: nginx, ports: ['8080:80'] } }",
+            "services: { web: { ports: [{ published: 8080, target: 81 }] } }",
+        ]);
+
+        Assert.Equal(81U, Assert.Single(stack.Services[0].Endpoint.Ports).TargetPort);
+    }
+
     // As in Docker Compose, --env-file replaces the default file.
     [Fact]
     public void VariableFiles_None_UsesTheFileBesideTheComposeFile()

@@ -109,14 +109,16 @@ internal static class ComposeMerger
             _ when key == "env_file" => "",
             ComposeScalar scalar => scalar.Text,
             ComposeMap port when key == "ports" => port.Text("published") is { Length: > 0 } published
-                ? $"{published}/{port.Text("protocol")}"
-                : $"{port.Text("target")}/{port.Text("protocol")} (any port)",
+                ? $"{published}/{GetProtocol(port)}"
+                : $"{port.Text("target")}/{GetProtocol(port)} (any port)",
             ComposeMap mount when key == "volumes" => mount.Text("target"),
             ComposeMap file when key is "secrets" or "configs" => file.Text("target") is { Length: > 0 } target
                 ? target
                 : file.Text("source"),
             _ => "",
         };
+
+    private static string GetProtocol(ComposeMap port) => port.Text("protocol") is { Length: > 0 } protocol ? protocol : "tcp";
 
     private static bool HasOtherDriver(ComposeMap first, ComposeMap second) =>
         second.Text("driver") is { Length: > 0 } driver && first.Text("driver") is { Length: > 0 } other && driver != other;
