@@ -423,6 +423,16 @@ public sealed class ServiceBuilderTests
     }
 
     [Fact]
+    public void WrongMode_ErrorNamesTheFactoryMethod()
+    {
+        Exception replicas = Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Global("web").Replicas(2));
+        Exception schedule = Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Replicated("web").Schedule("@daily"));
+
+        Assert.Contains("ServiceBuilder.Replicated", replicas.Message, StringComparison.Ordinal);
+        Assert.Contains("ServiceBuilder.GlobalBatchJob", schedule.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Numbers_OutOfRange_AreRejectedAtOnce()
     {
         Assert.Throws<ArgumentOutOfRangeException>(static () => ServiceBuilder.Replicated("web", -1));

@@ -261,7 +261,7 @@ public sealed partial class ServiceBuilder
         if (!BatchJobRuns.IsBatchJob(_spec))
         {
             throw new InvalidOperationException(
-                "Only a batch job has runs. Create it with Service.ReplicatedBatchJob or Service.GlobalBatchJob."
+                "Only a batch job has runs. Create it with ServiceBuilder.ReplicatedBatchJob or ServiceBuilder.GlobalBatchJob."
             );
         }
     }

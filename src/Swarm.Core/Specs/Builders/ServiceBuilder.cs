@@ -120,7 +120,7 @@ public sealed partial class ServiceBuilder
     {
         ArgumentOutOfRangeException.ThrowIfNegative(replicas);
         ReplicatedService mode = _spec.Replicated
-            ?? throw new InvalidOperationException("Only a replicated service has replicas. Create it with Service.Replicated.");
+            ?? throw new InvalidOperationException("Only a replicated service has replicas. Create it with ServiceBuilder.Replicated.");
         mode.Replicas = (ulong)replicas;
         _spec.Annotations?.Labels.Remove(ScalingSettings.ReplicasLabel);
         return this;
