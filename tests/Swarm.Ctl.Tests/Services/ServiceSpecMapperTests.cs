@@ -629,6 +629,17 @@ public sealed class ServiceSpecMapperTests
         Assert.True(PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]).IsLocal);
     }
 
+    [Fact]
+    public void Update_ReplacingLabels_DoesNotRestoreARemovedSetting()
+    {
+        ServiceSpec spec = Create("--name web --image nginx");
+        spec.Annotations.Labels["swarm.ext.v1.timeout"] = "1m";
+
+        Update(spec, "--label k=v --label-rm swarm.ext.v1.timeout");
+
+        Assert.Equal("k", Assert.Single(spec.Annotations.Labels).Key);
+    }
+
     [Theory]
     [InlineData("--publish-rm 81", "the service does not publish port 81/tcp of its tasks. Published ports of its tasks: 80/tcp")]
     [InlineData("--publish-rm 80/udp", "the service does not publish port 80/udp of its tasks. Published ports of its tasks: 80/tcp")]

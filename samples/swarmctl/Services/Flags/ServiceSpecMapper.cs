@@ -114,9 +114,10 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     // Settings that SwarmKit does not have are labels, too. A user who replaces the labels does not mean them.
     private void Labels(Annotations annotations)
     {
+        string[] removed = result.GetValue(flags.Label.Remove) ?? [];
         KeyValuePair<string, string>[] settings =
         [
-            .. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)),
+            .. annotations.Labels.Where(l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal) && !removed.Contains(l.Key)),
         ];
         flags.Label.Apply(result, annotations.Labels);
         foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])
