@@ -69,13 +69,13 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
             RequestId = IdOf(desired.Owner),
         };
         using IpsecClient? ipsec = networks.Length > 0 ? host.Run(static () => new IpsecClient()) : Open();
-        _isCleared = networks.Length == 0;
+        _isCleared = false;
         int steps;
         if (ipsec is null)
         {
             steps = 0;
         }
-        else if (_isCleared)
+        else if (networks.Length == 0)
         {
             steps = encryption.Clear(ipsec);
         }
@@ -84,6 +84,7 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
             steps = encryption.Apply(ipsec);
         }
 
+        _isCleared = networks.Length == 0;
         if (steps > 0)
         {
             changes.Add($"host: {steps} changes of IPsec associations and policies");
