@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Net;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -48,6 +49,10 @@ public sealed class TemplatedDependencies(
 
     /// <inheritdoc/>
     public ITaskNetworks Networks => source.Networks;
+
+    /// <inheritdoc/>
+    public Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>
+        source.GetNodeAddressesAsync(cancellationToken);
 
     /// <summary>Creates the template context for the environment variables of the task, which can contain secrets and configs.</summary>
     /// <returns>The context. It fails with a temporary error if the node has not received a secret or config yet.</returns>
