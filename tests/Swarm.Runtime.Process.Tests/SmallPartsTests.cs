@@ -116,6 +116,18 @@ public sealed class SmallPartsTests
     }
 
     [Fact]
+    public void Plan_VariableNameWithATrailingNewline_IsRejected()
+    {
+        var spec = new ProcessSpec { Command = Environment.ProcessPath!, Env = { "NAME\n=value" } };
+        var task = new ClusterTask { Spec = new TaskSpec { Generic = ProcessExecutor.Pack(spec) } };
+        var options = new ProcessExecutorOptions { DefaultUser = Environment.UserName };
+
+        Exception error = Assert.Throws<TaskControllerException>(() => ProcessPlanner.Plan(task, options, own: null));
+
+        Assert.Contains("environment variable name", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Create_CgroupWithLimits_WritesThem()
     {
         string directory = Directory.CreateTempSubdirectory("swarm-cgroup-test-").FullName;
