@@ -67,6 +67,8 @@ internal sealed class LeaderForwardingCall
             LeaderRoute? route = _owner.GetRoute(out LeaderState state, left > TimeSpan.Zero ? change : null, _allowDetour);
             if (_forwarded && route is not { IsLocal: true } && !state.IsCatchingUp)
             {
+                _owner.RemoveWaiter(change);
+
                 // The manager that forwarded this call will find the new leader itself. Forwarding again could create a loop.
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,

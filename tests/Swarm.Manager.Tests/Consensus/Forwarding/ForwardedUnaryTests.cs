@@ -345,6 +345,17 @@ public sealed class ForwardedUnaryTests
     }
 
     [Fact]
+    public void Redirected_WithoutALeader_DoesNotLeakAWaiter()
+    {
+        var world = new ForwardingWorld(configure: static o => o.MaxWaiting = 1);
+        CallInvoker client = world.Client(0, world.Member("node2", NodeRole.Manager));
+        var options = new CallOptions(new Metadata { { "redirect", "10.0.0.9:1234" } });
+
+        Assert.Equal(StatusCode.ResourceExhausted, world.Rejected(client, "x", options).StatusCode);
+        Assert.Equal(StatusCode.ResourceExhausted, world.Rejected(client, "y", options).StatusCode);
+    }
+
+    [Fact]
     public void Disposed_WaitingAndRunningCalls_End()
     {
         var world = new ForwardingWorld();
