@@ -95,6 +95,7 @@ public sealed class ContainerPlacementTests
     [InlineData("""{"HostConfig":{"VolumeDriver":"nfs"}}""", "no volume driver nfs")]
     [InlineData("""{"HostConfig":{"NanoCpus":5000000000}}""", "CPUs (5 needed, at most 4 free)")]
     [InlineData("""{"HostConfig":{"CpuQuota":500000,"CpuPeriod":100000}}""", "CPUs (5 needed, at most 4 free)")]
+    [InlineData("""{"HostConfig":{"CpuQuota":500000}}""", "CPUs (5 needed, at most 4 free)")]
     public void Needs_ThatNoEngineMeets_AreExplained(string body, string reason) =>
         Assert.Contains(reason, Reject(Cluster(PlacementStrategy.Spread, Engine("node-1")), body), StringComparison.Ordinal);
 

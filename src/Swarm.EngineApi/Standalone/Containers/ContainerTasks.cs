@@ -15,6 +15,7 @@ internal static class ContainerTasks
 {
     private const string ComposeProject = "com.docker.compose.project";
     private const string ComposeService = "com.docker.compose.service";
+    private const long DefaultCpuPeriodMicroseconds = 100_000;
     private const long NanoPerCpu = 1_000_000_000;
 
     /// <summary>Creates the task of a container.</summary>
@@ -67,8 +68,8 @@ internal static class ContainerTasks
         long reserved = host.GetNumber("MemoryReservation");
         long cpus = host.GetNumber("NanoCpus");
         long quota = host.GetNumber("CpuQuota");
-        long period = host.GetNumber("CpuPeriod");
-        long cpusOfQuota = quota > 0 && period > 0 ? (long)((Int128)quota * NanoPerCpu / period) : 0;
+        long period = host.GetNumber("CpuPeriod") is > 0 and long given ? given : DefaultCpuPeriodMicroseconds;
+        long cpusOfQuota = quota > 0 ? (long)((Int128)quota * NanoPerCpu / period) : 0;
         return new Resources
         {
             MemoryBytes = reserved > 0 ? reserved : Math.Max(0, host.GetNumber("Memory")),
