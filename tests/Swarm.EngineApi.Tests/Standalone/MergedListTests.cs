@@ -204,6 +204,17 @@ public sealed class MergedListTests
     }
 
     [Fact]
+    public void Ports_PublishedOnlyOnIPv6_AreKept()
+    {
+        JsonArray ports = Parse("""[{"IP":"0.0.0.0","PrivatePort":80},{"IP":"::","PrivatePort":80},{"IP":"::","PrivatePort":81}]""")
+            .AsArray();
+
+        PublishedPorts.Change(ports, "IP", "10.0.0.1");
+
+        Assert.Equal([80L, 81L], ports.Select(static p => p.GetNumber("PrivatePort")));
+    }
+
+    [Fact]
     public void Version_ListsEachEngine()
     {
         JsonObject version = ClusterVersion.Create([new EngineStatus("a", EngineState.Ready, "", Engine("node-1"), [], (0, 0))]);

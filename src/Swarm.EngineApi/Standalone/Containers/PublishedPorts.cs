@@ -20,8 +20,8 @@ internal static class PublishedPorts
         }
 
         // Engines list each port twice: for IPv4 and for IPv6.
-        bool hasBoth = ports.Any(port => port.GetText(field) == "0.0.0.0");
-        ports.RemoveAll(port => hasBoth && port.GetText(field) == "::");
+        HashSet<(long, string)> onIPv4 = [.. ports.Where(port => port.GetText(field) == "0.0.0.0").Select(GetContainerPort)];
+        ports.RemoveAll(port => port.GetText(field) == "::" && onIPv4.Contains(GetContainerPort(port)));
         foreach (JsonObject port in ports.OfType<JsonObject>().Where(port => port.GetText(field) is "0.0.0.0" or "::"))
         {
             port[field] = address;
@@ -39,4 +39,7 @@ internal static class PublishedPorts
             }
         }
     }
+
+    // The host port is ignored, because an engine can assign different ephemeral ports for IPv4 and IPv6.
+    private static (long Number, string Protocol) GetContainerPort(JsonNode? port) => (port.GetNumber("PrivatePort"), port.GetText("Type"));
 }
