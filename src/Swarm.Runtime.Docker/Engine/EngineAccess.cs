@@ -234,10 +234,12 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         await Task.Yield();
         try
         {
+            string certificates = "";
             VersionResponse version = await LimitAsync(
                 async token =>
                 {
                     using DockerClient probe = EngineTransport.Build(_address, null);
+                    certificates = ReadCertificate("ca.pem") + ReadCertificate("cert.pem");
                     return await probe.System.GetVersionAsync(token);
                 },
                 options.CallTimeout,
@@ -247,11 +249,13 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             lock (_lock)
             {
                 stop.ThrowIfCancellationRequested();
-                if (_session?.Version != chosen)
+                if (_session?.Version != chosen || _session.Certificates != certificates)
                 {
+                    DockerClient client = EngineTransport.Build(_address, chosen);
                     _session?.Client.Dispose();
-                    _session = new EngineSession(EngineTransport.Build(_address, chosen), chosen)
+                    _session = new EngineSession(client, chosen)
                     {
+                        Certificates = certificates,
                         IsDesktop = EngineTexts.IsDesktop(version.Platform?.Name),
                     };
                 }
@@ -281,6 +285,12 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
     }
 
+    private string ReadCertificate(string name)
+    {
+        string? path = _address.Certificates is { } directory ? Path.Combine(directory, name) : null;
+        return File.Exists(path) ? File.ReadAllText(path) : "";
+    }
+
     private async Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> call, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var clock = new CancellationTokenSource(limit, time);
@@ -308,4 +318,7 @@ internal sealed record EngineSession(DockerClient Client, Version Version)
 {
     /// <summary>Gets whether the engine is Docker Desktop. It runs in a virtual machine, also on Linux.</summary>
     public bool IsDesktop { get; init; }
+
+    /// <summary>Gets the PEM certificates that the client was built with, so that a reconnect can detect a renewal.</summary>
+    public string Certificates { get; init; } = "";
 }

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
+using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Internal;
 using Swarm.Unix;
 
@@ -154,6 +155,22 @@ public sealed class EngineTlsTests : IDisposable
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => executor.DescribeAsync(Cancel));
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
         Assert.Contains("it uses TLS. Set DOCKER_TLS_VERIFY and DOCKER_CERT_PATH", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Reconnect_RebuildsTheClientOnlyAfterACertificateRenewal()
+    {
+        PutAuthority(_authority);
+        PutCaller(_authority, "old");
+        await using FakeEngine fake = Engine();
+        using var access = new EngineAccess(Options(fake, null), TimeProvider.System);
+        EngineSession first = await access.ConnectAsync(Cancel);
+        access.Invalidate();
+        Assert.Same(first.Client, (await access.ConnectAsync(Cancel)).Client);
+
+        PutCaller(_authority, "renewed");
+        access.Invalidate();
+        Assert.NotSame(first.Client, (await access.ConnectAsync(Cancel)).Client);
     }
 
     [Theory]
