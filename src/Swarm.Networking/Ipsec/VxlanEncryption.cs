@@ -189,6 +189,7 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
             "filter",
             prefix + "ESP-IN",
             [
+                .. GetExtensionHeaderMatches().Select(static match => $"{match} -j DROP"),
                 .. networks.Select(id =>
                     string.Create(
                         CultureInfo.InvariantCulture,
@@ -232,6 +233,19 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     /// header, which has 8 bytes. The length of an IPv4 header varies, so the rule reads it from the packet.
     /// </summary>
     internal static string GetNetworkPosition(bool isIPv6) => isIPv6 ? "52" : "0>>22&0x3C@12";
+
+    /// <summary>
+    /// Gets the iptables matches for tunnel packets with IPv6 extension headers. Empty for IPv4. They must be dropped, because their
+    /// VNI is not at <see cref="GetNetworkPosition"/>.
+    /// </summary>
+    internal IReadOnlyList<string> GetExtensionHeaderMatches()
+    {
+        // Byte 6 is Next Header, and 17 is UDP. The conntrack match is always true, but makes the kernel reassemble fragments first.
+        const string match = "-m u32 ! --u32 6>>24=17 -m conntrack --ctstate INVALID,NEW,RELATED,ESTABLISHED,UNTRACKED";
+        return Host.AddressFamily == AddressFamily.InterNetworkV6
+            ? [string.Create(CultureInfo.InvariantCulture, $"-p udp -m udp --dport {Port} {match}")]
+            : [];
+    }
 
     /// <summary>Gets the necessary changes. Their order ensures that each policy always finds its association.</summary>
     internal IpsecBatch GetChanges(IReadOnlyList<SecurityAssociationStatus> associations, IReadOnlyList<IpsecPolicy> policies) =>

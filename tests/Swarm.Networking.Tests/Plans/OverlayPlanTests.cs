@@ -34,6 +34,22 @@ public sealed class OverlayPlanTests
         Assert.Equal(IpvsForwarding.DirectRoute, Assert.Single(direct.OfType<DestinationEntry>()).Destination.Forwarding);
     }
 
+    [Theory]
+    [InlineData("fd00::1", "INPUT", 1)]
+    [InlineData("fd00::1", "OUTPUT", 1)]
+    [InlineData("192.168.50.1", "INPUT", 0)]
+    public void TunnelFilter_WithIptables_DropsIPv6ExtensionHeaders(string address, string hook, int expected)
+    {
+        var filter = new TunnelFilter(new HostNetworks(IPAddress.Parse(address), [Back with { Peers = [] }]));
+
+        IEnumerable<string> drops = filter
+            .ToChains()
+            .Single(c => c.JumpFrom == hook)
+            .Rules.Where(static r => r.EndsWith("-j DROP", StringComparison.Ordinal));
+
+        Assert.Equal(expected, drops.Count(static r => r.Contains("! --u32 6>>24=17", StringComparison.Ordinal)));
+    }
+
     [Fact]
     [Level(TestLevel.Long)]
     [Needs(TestMachine.Root)]

@@ -109,6 +109,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 (string.Create(CultureInfo.InvariantCulture, $"{port} -m u32 --u32 {header}>>8={n.Id}"), Add(chains, n, PeersOf(n), ""))
             ),
         ];
+        string[] outgoing = [.. _encryption.GetExtensionHeaderMatches(), .. networks.Select(static n => n.Match)];
 
         // Other programs add rules before these, but usually not to this table.
         IptablesChain Create(string name, string from, IEnumerable<string> rules) =>
@@ -127,7 +128,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 "FORWARD",
                 [$"-i {desired.Owner}-+ {port} -j DROP", .. ContainerLinks.Select(l => $"-i {l}+ ! -o {l}+ {port} -j DROP")]
             ),
-            Create("OUT", "OUTPUT", networks.Select(static n => $"{n.Match} -m owner --socket-exists -j DROP")),
+            Create("OUT", "OUTPUT", outgoing.Select(static match => $"{match} -m owner --socket-exists -j DROP")),
         ];
     }
 
