@@ -40,7 +40,10 @@ internal sealed class ApplyQueue(
         lock (_gate)
         {
             _toApply.Add(work);
-            if (_applyPosted)
+
+            // New proposals need no attention until their entries commit, so they do not wake the thread.
+            bool canWait = work.Proposed is not null && node.Inbox is { AllowsInlining: true, IsClosed: false };
+            if (_applyPosted || canWait)
             {
                 return;
             }
@@ -149,7 +152,7 @@ internal sealed class ApplyQueue(
 
         CompleteReads();
         ulong last = entries.Span[^1].Index;
-        node.Inbox.Call(() => core.Applied(last));
+        node.Inbox.Call(() => core.Applied(last), mayInline: true);
         node.Snapshots.OnApplied(entries.Span);
     }
 
@@ -256,6 +259,7 @@ internal sealed class ApplyQueue(
         }
 
         _isStopped = true;
+        RejectRemaining();
         _proposals.RejectUpTo(ulong.MaxValue, RaftErrorCode.Stopped);
         while (_waitingReads.TryDequeue(out List<TaskCompletionSource>? reads, out _))
         {

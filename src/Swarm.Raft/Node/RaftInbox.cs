@@ -67,7 +67,7 @@ internal sealed class RaftInbox(RaftNode node)
     /// Runs a call in the decide queue. Returns false if the member has stopped: then neither delegate is called. If the member stops before
     /// the call runs, <paramref name="rejected"/> is called instead.
     /// </summary>
-    internal bool Call(Action call, Action? rejected = null)
+    internal bool Call(Action call, Action? rejected = null, bool mayInline = false)
     {
         lock (_gate)
         {
@@ -79,7 +79,7 @@ internal sealed class RaftInbox(RaftNode node)
             _received.Calls.Add((call, rejected));
         }
 
-        Wake();
+        Schedule(mayInline && AllowsInlining);
         return true;
     }
 

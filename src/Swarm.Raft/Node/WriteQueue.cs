@@ -194,8 +194,8 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
                 foreach (ref readonly Ready ready in done.AsSpan())
                 {
                     core.Persisted(ready);
-                }
-            });
+}
+}, mayInline: true);
         }
     }
 
