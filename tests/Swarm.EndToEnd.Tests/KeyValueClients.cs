@@ -96,9 +96,9 @@ internal sealed class KeyValueClients : IAsyncDisposable
             }
 
             if (status is not (HttpStatusCode.OK or HttpStatusCode.Created or HttpStatusCode.NotFound))
-{
-Assert.Fail($"{request}: {status} {text}\n{_group.Output}");
-}
+            {
+                Assert.Fail($"{request}: {status} {text}\n{_group.Output}");
+            }
 
             _successes.AddOrUpdate((member, request.Method), 1, static (_, count) => count + 1);
             return isPut || status == HttpStatusCode.NotFound ? 0 : long.Parse(text, CultureInfo.InvariantCulture);

@@ -189,13 +189,16 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         Ready[] done = batches.ToArray();
         if (done.Length > 0)
         {
-            node.Inbox.Call(() =>
-            {
-                foreach (ref readonly Ready ready in done.AsSpan())
+            node.Inbox.Call(
+                () =>
                 {
-                    core.Persisted(ready);
-}
-}, mayInline: true);
+                    foreach (ref readonly Ready ready in done.AsSpan())
+                    {
+                        core.Persisted(ready);
+                    }
+                },
+                mayInline: true
+            );
         }
     }
 

@@ -174,7 +174,8 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
             lock (_sending)
             {
                 if (_connection is null || _mustReconnect)
-{ throw new IOException("the connection was lost");
+                {
+                    throw new IOException("the connection was lost");
                 }
 
                 // If this batch fails halfway, no other thread may write after it.

@@ -249,8 +249,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>Runs blocking work on a dedicated thread. <see cref="DisposeAsync"/> cancels it and waits for it.</summary>
-    private bool TryStartThread(string name, Action<CancellationToken> work) =>
-        TryStartOnThread(name, stop =>
+    private bool TryStartThread(string name, Action<CancellationToken> work) => TryStartOnThread(name, stop =>
         {
             work(stop);
             return Task.CompletedTask;

@@ -67,17 +67,12 @@ public sealed class LargeStateTests
         Assert.Equal(1, group.SnapshotsSent);
     }
 
-    private static SimulatedGroup Create(int members, long maxLogBytes = long.MaxValue) =>
-        new(
-            seed: 1,
-            members,
-            options =>
-            {
-                options.SnapshotBytes = 2 * EntryBytes;
-                options.KeepEntries = 0;
-                options.MaxLogBytes = maxLogBytes;
-            }
-        );
+    private static SimulatedGroup Create(int members, long maxLogBytes = long.MaxValue) => new(seed: 1, members, options =>
+        {
+            options.SnapshotBytes = 2 * EntryBytes;
+            options.KeepEntries = 0;
+            options.MaxLogBytes = maxLogBytes;
+        });
 
     private static SimulatedGroup.Member StartTransfer(SimulatedGroup group)
     {
