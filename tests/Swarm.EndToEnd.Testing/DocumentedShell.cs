@@ -32,7 +32,7 @@ public sealed partial class DocumentedShell : IDisposable
     public static string QuickStart()
     {
         const string Build = "./run.sh --build\n";
-        string commands = string.Concat(Blocks("README.md", "Quick start"));
+        string commands = string.Concat(Blocks("README.md", "Replace Docker Swarm mode"));
         return commands.StartsWith(Build, StringComparison.Ordinal)
             ? commands[Build.Length..]
             : throw new InvalidOperationException($"The quick start must begin with {Build}");

@@ -38,6 +38,21 @@ public sealed class RaftDocumentTests
     }
 
     [Fact]
+    public async Task RaftGroup_InTheRootReadme_AppliesTheCommand()
+    {
+        const string Stop = "await host.StopAsync();";
+        const string Print = """
+            RaftGroup group = host.Services.GetRequiredService<RaftGroup>();
+            Console.WriteLine($"{await group.ReadAsync((Counter counter) => counter.Value)}");
+            """;
+        string home = Directory.CreateTempSubdirectory("raft-readme-").FullName;
+        string printed = await DocumentedCode.RunAsync("README.md", "AddRaftGroup", ("billing-state", home), (Stop, Print + Stop));
+        Directory.Delete(home, recursive: true);
+
+        Assert.Equal("42", printed.Trim());
+    }
+
+    [Fact]
     public async Task RaftNode_OnADisk_AnswersAndReads() =>
         Assert.Equal("result 42, total 42", (await DocumentedCode.RunAsync(Document, "machine.Total")).Trim());
 

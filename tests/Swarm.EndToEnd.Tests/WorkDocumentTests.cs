@@ -355,14 +355,14 @@ public sealed class WorkDocumentTests : IDisposable
     [Level(TestLevel.Smoke)]
     public async Task Readme_ItsProgramRunsItsWork()
     {
-        string[] expected = ["mailer.3.", "billing runs"];
+        string[] expected = ["Mailed 7", "Importing with fencing token "];
 
         // The program runs alone here. The tests of Swarm.Hosting start several peers.
         string printed = await DocumentedCode.RunAsync(
             "README.md",
-            "AddReplicated<Mailer>",
+            "AddJob<SendMail, MailHandler>",
             ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
-            ("await builder.Build().RunAsync();", RunUntil(expected))
+            ("await host.WaitForShutdownAsync();", StopAfter(expected))
         );
 
         Assert.All(expected, line => Assert.Contains(line, printed, StringComparison.Ordinal));

@@ -35,6 +35,25 @@ public sealed class SandboxGuideTests
         });
 
     [Fact]
+    public Task ReadmeExample_StartsAServiceAndRunsAContainer() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            AppContext.SetData("readme-client", (await lab.StartApplicationAsync()).Client);
+
+            string printed = await DocumentedCode.RunAsync(
+                "README.md",
+                "print(6 * 7)",
+                PythonImage,
+                PythonProgram,
+                ("print(6 * 7)", "echo $((6 * 7))"),
+                ("nginx:alpine", PrivateEngine.Image),
+                ("null!", "(SwarmClient)AppContext.GetData(\"readme-client\")!")
+            );
+
+            Assert.Equal("42", printed.Trim());
+        });
+
+    [Fact]
     public Task LaterExamples_StreamRetryKeepAndClaim() =>
         SandboxLab.RunAsync(static async lab =>
         {
